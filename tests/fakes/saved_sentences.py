@@ -2,13 +2,17 @@
 
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import AsyncMock, MagicMock
 
 from tests.unit.ask.test_service import FakeData
 
 from kilocam.alerts.abilities import CameraAbility
+from kilocam.alerts.notifications.search_editor import SearchEditor
 from kilocam.api.endpoints.alerts.saved_searches import SavedSearchEndpoints, SaveSearch
 from kilocam.ask import AskService
 from kilocam.ask.recognition_setup import RecognitionSetup
+from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.alerts.alert_reader import AlertReader
 
 
 class _Gate(FakeData):
@@ -25,7 +29,16 @@ async def read_at_gate(_caller, question, _times):
     return await AskService().read_alert(question, lambda *_: _Gate(1))
 
 
+def search_endpoints(searches, cameras=None, *, has_captions=False):
+    """Without regions and notification rules; all that a condition names counts as present."""
+    service = SimpleNamespace(searches=searches, cameras=cameras, rules=AsyncMock())
+    targets = AsyncMock(load=AsyncMock(return_value=MagicMock()), review=AsyncMock(return_value=""))
+    editor = SearchEditor(service, targets, AsyncMock(return_value=""))
+    reader = AlertReader(searches, cameras, Regions())
+    return SavedSearchEndpoints(editor, reader, read_at_gate, has_captions)
+
+
 async def save_sentence(searches, tenant, name, text, **options):
     """Save it as `POST /v1/searches` does."""
-    operations = SavedSearchEndpoints(searches, None, read_at_gate, **options)
-    return await operations.save(SimpleNamespace(tenant=tenant), SaveSearch(name=name, query=text))
+    endpoints = search_endpoints(searches, **options)
+    return await endpoints.save(SimpleNamespace(tenant=tenant), SaveSearch(name=name, query=text))

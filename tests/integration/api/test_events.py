@@ -29,7 +29,7 @@ from testlib.sample_windows import (
 )
 from tests.fakes.mounted_routes import mount, mount_endpoints
 from tests.fakes.picture_searches import FakeEmbedder, PictureSearches
-from tests.fakes.saved_sentences import read_at_gate
+from tests.fakes.saved_sentences import search_endpoints
 from tests.fakes.sql_injection import run_as_admin
 from websockets.asyncio.client import connect
 from websockets.exceptions import ConnectionClosed
@@ -40,7 +40,6 @@ from kilocam.analysis import ObjectEmbedding, SkipReason, StageCount, TimedBox
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.api.endpoints.alerts.saved_searches import SavedSearchEndpoints
 from kilocam.api.endpoints.events.events import EVENT_PROBLEMS, EventEndpoints
 from kilocam.api.endpoints.search.by_words import SearchEndpoints
 from kilocam.api.endpoints.search.similarity import (
@@ -168,7 +167,7 @@ async def open_gateway(postgres: PostgresServer, folder: Path) -> AsyncIterator[
                 catalogue
             )
             searches = SavedSearchStore(database, insight)
-            SavedSearchEndpoints(searches, cameras, read_at_gate).register(catalogue)
+            search_endpoints(searches, cameras).register(catalogue)
             mount_endpoints(app, catalogue, identity)
             mount(app, EventStreamRoutes(feed, cameras, identity, translator))
             mount(app, AlertStreamRoute(searches, cameras, feed, identity))

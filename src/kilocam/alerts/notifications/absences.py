@@ -25,6 +25,7 @@ from kilocam.core.background import cancel_tasks
 from kilocam.core.retry import backoff
 from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US
 from kilocam.fleet import Principal
+from kilocam.fleet.access.caller import Caller
 
 CHECK_S = 2
 """The pause between two looks at the clock."""
@@ -200,10 +201,11 @@ class AbsenceWatcher:
         user, condition, cameras = subject.user, subject.rule.plain_condition(), subject.cameras
         hidden: set[str] = set()
         if condition.asks_who:
-            known, shows = await self._service.known_names(user), self._service.shows_picture
+            caller, lookup = Caller.of(user), self._service.cameras
+            known = await lookup.known_names(caller)
             if not all(is_known_name(each, condition, known) for each in condition.names):
                 return {*cameras}
-            hidden = {each for each in cameras if not await shows(user, each, (0, 0, 1, 1))}
+            hidden = {e for e in cameras if not await lookup.shows_picture(caller, e, (0, 0, 1, 1))}
             if not names_plates(condition, known):
                 hidden |= {*cameras} - known.people.cameras
                 condition = condition.model_copy(update={"classes": ("person",)})
@@ -261,7 +263,8 @@ class AbsenceWatcher:
         """The model sees no masks, so near one both a yes and a no would tell too much."""
         if not subject.rule.description:
             return True
-        is_shown = await self._service.shows_picture(subject.user, fit.event.camera, fit.event.box)
+        caller, event = Caller.of(subject.user), fit.event
+        is_shown = await self._service.cameras.shows_picture(caller, event.camera, event.box)
         return fit.verdict if is_shown else None
 
     async def _select_visible(self, subject: _Subject, fits: Sequence[Fit]) -> list[Fit]:

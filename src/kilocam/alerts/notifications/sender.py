@@ -2,10 +2,11 @@
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
+from typing import TYPE_CHECKING
 
 from kilocam.alerts.notifications.apprise_services import ServiceSender, messages_at_once
 from kilocam.alerts.notifications.delivery.queue import DeliveryQueue
@@ -15,7 +16,6 @@ from kilocam.alerts.notifications.message import NotificationMessage, compose_me
 from kilocam.alerts.notifications.rules import NotificationRule, delivery_failure
 from kilocam.alerts.notifications.web_push import GONE, PushDevice, PushSender
 from kilocam.alerts.saved_searches import SavedSearchStore
-from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.core import KilocamError, now_us
 from kilocam.core.background import cancel_tasks
 from kilocam.core.database import TenantDatabase
@@ -26,12 +26,23 @@ from kilocam.core.retry import backoff
 from kilocam.core.types.object_classes import PACKAGE, SEEN_LABELS, SOUND
 from kilocam.events import Event, stored_labels
 from kilocam.events.kinds.event_attributes import STATE
-from kilocam.events.reports.story.facts import NO_PATH, ObjectPath
+from kilocam.events.reports.story.facts import NO_PATH
 from kilocam.events.reports.story.sentences import join_clauses, tell_in_message
-from kilocam.fleet import AddressCipher, DecryptionFailed, DocumentStore, Principal, hash_secret
+from kilocam.fleet import (
+    AddressCipher,
+    DecryptionFailed,
+    DocumentStore,
+    InvalidField,
+    Principal,
+    hash_secret,
+)
+from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.accounts import UserDirectory
-from kilocam.fleet.names.known_names import KnownNames
 
+if TYPE_CHECKING:  # it loads the decoders, and the control process imports this package
+    from kilocam.alerts.notifications.notified_events import NotifiedEvents
+
+_MAX_DEVICES = 20
 _MAX_ATTEMPTS = 12
 """They take about an hour."""
 _FAILURE_VALID_S = 3600.0
@@ -45,11 +56,7 @@ _log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NotificationSender:
-    """Sends at least once. Each message is a task, and waits only for its own receivers.
-
-    `picture` gives a camera's JPEG of a moment, and `event` a camera's event, as a user may see
-    them. Both ask the region, if the camera has one.
-    """
+    """Sends at least once. Each message is a task, and waits only for its own receivers."""
 
     database: TenantDatabase
     documents: DocumentStore
@@ -57,19 +64,11 @@ class NotificationSender:
     inbox: Inbox
     push: PushSender
     cipher: AddressCipher
-    picture: Callable[[Principal, str, int], Awaitable[bytes]]
+    events: "NotifiedEvents"
     public_url: str
     searches: SavedSearchStore
-    known_names: Callable[[Principal], Awaitable[KnownNames]]
-    event: Callable[[Principal, str, str], Awaitable[Event]] | None = None
-    path: Callable[[Principal, Event], Awaitable[ObjectPath]] | None = None
-    """How an object has moved so far."""
-    services: ServiceSender = field(
-        default_factory=lambda: ServiceSender(TenantNetworks({}).service_rule)
-    )
-    actions: Callable[[Principal, NotificationRule, Notification], dict[str, Receiver]] = field(
-        default=lambda *_: {}
-    )
+    services: ServiceSender
+    actions: Callable[[Principal, NotificationRule, Notification], dict[str, Receiver]]
     """Further receivers by id: the webhook and the camera of a rule."""
     _lines: ReceiverLines = field(default_factory=ReceiverLines, init=False)
     _queues: dict[tuple[str, str], DeliveryQueue] = field(default_factory=dict, init=False)
@@ -159,6 +158,23 @@ class NotificationSender:
         """The devices on which a user has turned push on."""
         return _own(user, await self.documents.list_owned(user.tenant, PushDevice, [user.subject]))
 
+    async def add_device(self, user: Principal, *, endpoint: str, p256dh: str, auth: str) -> None:
+        """Store a subscription; it belongs to the last user who sent it."""
+        if not user.user:
+            raise InvalidField("endpoint", "tokens get no notifications: sign in as a user")
+        device = PushDevice(
+            id=hash_secret(endpoint)[:32],
+            owner=user.subject,
+            stamp=user.stamp,
+            endpoint=endpoint,
+            p256dh=p256dh,
+            auth=auth,
+        )
+        await asyncio.to_thread(self.push.prepare, device)
+        if len({device.id, *(each.id for each in await self.devices(user))}) > _MAX_DEVICES:
+            raise InvalidField("endpoint", f"you have {_MAX_DEVICES} devices: turn push off on one")
+        await self.documents.put(user.tenant, device)
+
     async def send(
         self, user: Principal, rule: NotificationRule, notification: Notification
     ) -> Notification:
@@ -209,7 +225,7 @@ class NotificationSender:
             return False
         if event is not None:
             return not rule.accepts_name(event)
-        known = await self.known_names(user)  # the event's region is away
+        known = await self.events.cameras.known_names(Caller.of(user))  # the event's region is away
         if rule.faces:
             return camera not in known.people.cameras
         here = replace(known, people=known.people.only_at(frozenset([camera])))
@@ -239,18 +255,18 @@ class NotificationSender:
         self, user: Principal, stored: Notification
     ) -> tuple[Notification, Event | None]:
         """The notification with its label, and its event: no plate or name is stored with it."""
-        if self.event is not None and (stored.region or stored.label in _DESCRIBED_LABELS):
+        if stored.region or stored.label in _DESCRIBED_LABELS:
             with suppress(KilocamError):  # an intruder may have cut the line: do not wait for it
-                event = await self.event(user, stored.camera, stored.event)
+                event = await self.events.event(user, stored.camera, stored.event)
                 return replace(stored, label=stored.label or event.label), event
         return replace(stored, label=stored.subject), None
 
     async def _tell_story(self, user: Principal, event: Event, language: str) -> str:
         path = NO_PATH
-        if self.path is not None and event.shows_object:
+        if event.shows_object:
             with suppress(KilocamError, TimeoutError):
                 async with asyncio.timeout(_PATH_WAIT_S):
-                    path = await self.path(user, event)
+                    path = await self.events.path(user, event)
         with use_language(language):
             return join_clauses(tell_in_message(event, path, now_us()))
 
@@ -274,7 +290,7 @@ class NotificationSender:
         picture = b""
         if about.event:
             with suppress(KilocamError):  # a message without a picture is better than none
-                picture = await self.picture(user, about.camera, about.at_us)
+                picture = await self.events.picture(user, about.camera, about.at_us)
         with suppress(OSError):  # also the timeout
             try:
                 if url and await self.services.send(

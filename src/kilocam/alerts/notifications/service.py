@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
+from typing import TYPE_CHECKING
 
 from kilocam.alerts.abilities import AbilityReader
 from kilocam.alerts.match import Watches
@@ -31,7 +32,6 @@ from kilocam.core.background import wait_for_event
 from kilocam.core.database.exclusive_work import ExclusiveLock
 from kilocam.core.languages import ENGLISH
 from kilocam.core.retry import RetryDelay
-from kilocam.core.types.geometry import Box
 from kilocam.core.units import HOUR_US
 from kilocam.events import ChangeCursor, ChangeFeed, Event, EventQueries
 from kilocam.fleet import (
@@ -39,8 +39,11 @@ from kilocam.fleet import (
     InvalidField,
     Principal,
 )
+from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.accounts import UserDirectory
-from kilocam.fleet.names.known_names import KnownNames
+
+if TYPE_CHECKING:  # it loads the decoders, and the control process imports this package
+    from kilocam.events.visibility.camera_lookup import CameraLookup
 
 _BATCH = 500
 MAX_AGE_US = 6 * HOUR_US
@@ -54,7 +57,7 @@ _log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NotificationService:
-    """Fills the inboxes; `visible` removes the events that a user may not see.
+    """Fills the inboxes, each with what its user may see.
 
     Any number of API servers may run it. They then share a `health_lock`, and its holder looks for
     faults: servers that see a camera differently would report and forget its fault in turns.
@@ -70,11 +73,7 @@ class NotificationService:
     problems: ProblemNotifier
     inbox: Inbox
     sender: NotificationSender
-    visible: Callable[[Principal, Sequence[Event]], Awaitable[Sequence[Event]]]
-    shows_picture: Callable[[Principal, str, Box], Awaitable[bool]]
-    """Whether a user may see an object of a camera, and its surroundings."""
-    known_names: Callable[[Principal], Awaitable[KnownNames]]
-    """The people and plates that a user may be told of."""
+    cameras: "CameraLookup"
     abilities: AbilityReader
     language: str = ENGLISH
     """Of rules that name none."""
@@ -250,7 +249,8 @@ class NotificationService:
         """The matches that a user may know of."""
         # Two rules may have found one event: one by its plate, which is hidden, and one by class.
         events = {_view_key(each.event): each.event for _, each in matches if each.event}
-        shown = {_view_key(each): each for each in await self.visible(user, [*events.values()])}
+        visible = await self.cameras.redact_events(Caller.of(user), [*events.values()])
+        shown = {_view_key(each): each for each in visible}
         return [
             (rule, each)
             for rule, each in matches
@@ -258,7 +258,7 @@ class NotificationService:
             and (not each.event or may_know(rule, each.event, shown.get(_view_key(each.event))))
             and (
                 each.checked_box is None
-                or await self.shows_picture(user, each.camera, each.checked_box)
+                or await self.cameras.shows_picture(Caller.of(user), each.camera, each.checked_box)
             )
         ]
 

@@ -1,9 +1,10 @@
 """Asks this server, its regions and its sites what their cameras are set up to recognise."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 
 from kilocam.alerts.abilities import AbilityReader, CameraAbility
+from kilocam.alerts.checker import EventJudge
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet.access.caller import Caller
 from kilocam.sites.calls.links import LinkedSite
@@ -48,3 +49,19 @@ class AllAbilities:
     async def _own(self, caller: Caller, _given: Nothing) -> list[CameraAbility]:
         found = await self._reader.load(caller.tenant)
         return [each for each in found if caller.principal.sees(each.camera)]
+
+
+def share_vision_check(
+    regions: Regions, judge: Callable[[], EventJudge]
+) -> Callable[[Caller, Collection[str]], Awaitable[bool]]:
+    """Tells whether this server, or a region with one of some cameras, has a vision model."""
+
+    async def has_own(_caller: Caller, _given: Nothing) -> bool:
+        return bool((await judge().models()).vision)
+
+    call = regions.share("has_vision_model", Nothing, bool, has_own)
+
+    async def has_any(caller: Caller, cameras: Collection[str]) -> bool:
+        return any((await call.gather(caller, Nothing(), cameras)).values())
+
+    return has_any

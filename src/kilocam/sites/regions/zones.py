@@ -83,10 +83,3 @@ class AllZones:
     async def _visible(self, caller: Caller, _given: Nothing) -> list[CameraZone]:
         _, zones = await self._rules.zones(caller.tenant)
         return [each for each in zones if caller.principal.sees(each.camera)]
-
-
-def check_zones_known(caller: Caller) -> None:
-    """Raise 503 if a zone that was not found may belong to a silent region."""
-    if silent := sorted(caller.silent_regions):
-        detail = f"region {silent[0]} did not answer, so its zones are unknown: try again later"
-        raise Problem(503, "unavailable", detail, silent_regions=silent)

@@ -16,12 +16,14 @@ from tests.integration.alerts.notifications.test_service import put_rule
 
 from kilocam.alerts.absence.evidence import LocalEvidence
 from kilocam.alerts.notifications.absences import AbsenceWatcher
+from kilocam.alerts.notifications.condition_targets import ConditionTargets
 from kilocam.alerts.notifications.muted_cameras import set_muted
 from kilocam.analysis import SkipReason
-from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets
 from kilocam.core import format_time
 from kilocam.events import BackfillRequestStore, CameraFaultStore, DisabledClassLog, WindowWriter
 from kilocam.events.kinds.reported_events import FaultVerdict
+from kilocam.sites.regions.camera_abilities import AllAbilities
+from kilocam.sites.regions.zones import AllZones
 
 pytestmark = pytest.mark.asyncio
 _MINUTE = (T0 // (60 * S) + 1) * 60 * S
@@ -50,8 +52,18 @@ class Dock:
             service.abilities,
             self.check_picture,
         )
-        targets = ConditionTargets(service, stores.fleet.rules, stores.cameras, stores.regions)
-        self.watcher = AbsenceWatcher(service, evidence, targets.watched_cameras)
+        self.watcher = AbsenceWatcher(service, evidence, self.make_targets(service).watched_cameras)
+
+    def make_targets(self, service):
+        regions = self.api.stores.regions
+        zones = AllZones(self.api.stores.fleet.rules, regions)
+        return ConditionTargets(
+            service=service,
+            load_zones=zones.load,
+            load_drawn_rules=zones.drawn_rules,
+            load_abilities=AllAbilities(service.abilities, regions).load,
+            has_vision_model=AsyncMock(),
+        )
 
     async def watch(self, name, absence, client=None, **rule):
         rule = {"classes": ["person"], "cameras": ["gate"], "timezone": "UTC", "quiet_s": 0, **rule}

@@ -14,7 +14,6 @@ from tests.integration.alerts.notifications.test_absences import BY, Dock
 
 from kilocam.alerts.absence.evidence import LocalEvidence
 from kilocam.alerts.notifications.absences import AbsenceWatcher
-from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets
 from kilocam.events import BackfillRequestStore, SiteEvent, SiteEventStore
 from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.events.visual_search.picture_checks.service import PictureCheckService
@@ -36,8 +35,7 @@ class CentralDock(Dock):
             service.abilities,
         )
         evidence = RegionEvidence(local, stores.events, stores.cameras, stores.regions)
-        targets = ConditionTargets(service, stores.fleet.rules, stores.cameras, stores.regions)
-        self.watcher = AbsenceWatcher(service, evidence, targets.watched_cameras)
+        self.watcher = AbsenceWatcher(service, evidence, self.make_targets(service).watched_cameras)
 
 
 @pytest_asyncio.fixture

@@ -34,7 +34,7 @@ def good():
 @pytest.fixture(autouse=True)
 def no_time_limits(monkeypatch):
     """So a message that waits for a silent receiver or for a poll never comes."""
-    monkeypatch.setattr("kilocam.api.endpoints.alerts.rule_actions._ANSWER_S", 600)
+    monkeypatch.setattr("kilocam.alerts.notifications.rule_actions._ANSWER_S", 600)
     monkeypatch.setattr("kilocam.alerts.notifications.web_push._TIMEOUT_S", 600)
     monkeypatch.setattr(receivers, "_MAX_WAIT_S", 600)
     monkeypatch.setattr(queue, "_POLL_S", 600)

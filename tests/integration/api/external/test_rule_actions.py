@@ -9,8 +9,7 @@ from tests.fakes.ptz_camera import PtzCamera
 from tests.fakes.push_receiver import push_receiver
 from tests.fakes.whole_api import GATE, T0, ok, refused_field
 
-from kilocam.alerts.notifications import NotificationRule
-from kilocam.api.endpoints.alerts import rule_actions
+from kilocam.alerts.notifications import NotificationRule, rule_actions
 from kilocam.core import format_time, now_us
 from kilocam.events import ReportedEventStore
 from kilocam.events.kinds.reported_events import EventSource, ReportedEvent

@@ -1,13 +1,12 @@
 """Endpoints of users on their notifications, their push devices and their reviewed events."""
 
-import asyncio
 from collections.abc import Mapping
 from typing import Annotated
 from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.alerts.notifications import NotificationSender, PushDevice
+from kilocam.alerts.notifications import NotificationSender
 from kilocam.alerts.notifications.problems.names import problem_of
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.accounts.account import Secret
@@ -15,11 +14,9 @@ from kilocam.api.endpoints.events.events import Limit, split_names
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel, Nothing
-from kilocam.fleet import InvalidField, Role, hash_secret
+from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.sites.regions.alerts.notified_events import NotifiedEvents
-
-_MAX_DEVICES = 20
+from kilocam.sites.regions.alerts.notified_events import RegionEvents
 
 
 class ListNotifications(ApiModel):
@@ -113,7 +110,7 @@ class ReviewedOut(ApiModel):
 class InboxEndpoints(EndpointSet):
     """The endpoints; each concerns only the caller's own data."""
 
-    def __init__(self, sender: NotificationSender, events: NotifiedEvents | None = None) -> None:
+    def __init__(self, sender: NotificationSender, events: RegionEvents) -> None:
         self._events = events
         self._sender = sender
         self._inbox = sender.inbox
@@ -149,7 +146,7 @@ class InboxEndpoints(EndpointSet):
                 problem_kind=problem_of(each.kind)[0],
                 is_over=problem_of(each.kind)[1],
             )
-            for each in (await self._events.with_labels(caller, page) if self._events else page)
+            for each in await self._events.with_labels(caller, page)
         ]
         return NotificationList(
             items=items, next_cursor=str(items[-1].id) if len(found) > len(items) else None
@@ -191,17 +188,8 @@ class InboxEndpoints(EndpointSet):
         status=204,
     )
     async def add_device(self, caller: Caller, given: AddPushDevice) -> Nothing:
-        """Store a subscription; it belongs to the last user who sent it."""
-        user = caller.principal
-        if not user.user:
-            raise InvalidField("endpoint", "tokens get no notifications: sign in as a user")
-        device = PushDevice(
-            id=hash_secret(given.endpoint)[:32], owner=user.subject, stamp=user.stamp, **dict(given)
-        )
-        await asyncio.to_thread(self._sender.push.prepare, device)
-        if len({device.id, *(e.id for e in await self._sender.devices(user))}) > _MAX_DEVICES:
-            raise InvalidField("endpoint", f"you have {_MAX_DEVICES} devices: turn push off on one")
-        await self._sender.documents.put(caller.tenant, device)
+        """Store a subscription."""
+        await self._sender.add_device(caller.principal, **dict(given))
         return Nothing()
 
     @endpoint(

@@ -1,66 +1,28 @@
 """Endpoints on notification rules and on the mode home or away."""
 
-import asyncio
-from collections import defaultdict
-from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.alerts.absence.evidence import AbsenceEvidence
-from kilocam.alerts.condition import Condition
 from kilocam.alerts.notifications import (
-    Notification,
-    NotificationRule,
-    NotificationService,
-    Presence,
     RuleConditions,
-    check_service_url,
 )
-from kilocam.alerts.notifications.absences import AbsenceWatcher
-from kilocam.alerts.notifications.rule_targets import Obstacle, RuleTargets
+from kilocam.alerts.notifications.rule_editor import (
+    OneNotificationRule,
+    PutNotificationRule,
+    RuleEditor,
+    RuleStatus,
+    may_change,
+)
+from kilocam.alerts.notifications.rule_targets import Obstacle
 from kilocam.alerts.notifications.rules import PresetTurn, RuleLanguage
-from kilocam.alerts.notifications.stored_rules import owns_search
-from kilocam.alerts.visibility import visible_searches
-from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
-from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets, check_places
-from kilocam.api.endpoints.alerts.rule_actions import ActionChanges, RuleActions
+from kilocam.api.catalogue import Catalogue, EndpointSet, RegionalAnswer, endpoint
+from kilocam.api.endpoints.cameras.camera_controls import PresetList
 from kilocam.core import format_time, now_us
-from kilocam.core.languages import ENGLISH, use_language
-from kilocam.core.types.api_model import ApiModel, ChosenId, Language, Moment, Nothing
-from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.fleet import InvalidField, Principal, Role, missing_document
+from kilocam.core.types.api_model import ApiModel, Nothing
+from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.rules import CameraRuleStore, CameraZone
-from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.regions.alerts.condition_plans import RegionPlan
-from kilocam.sites.regions.alerts.rule_previews import RulePreviews
-from kilocam.sites.regions.alerts.sent_conditions import RegionConditions
-
-
-class OneNotificationRule(ApiModel):
-    """A notification rule."""
-
-    id: ChosenId
-
-
-class PutNotificationRule(ActionChanges, RuleConditions, OneNotificationRule):
-    """A new or changed rule. It notifies its user of what the user may see."""
-
-    user: Annotated[str, Field(description="Id of the user, for administrators. Default: you.")] = (
-        ""
-    )
-    paused_until: Moment | None = None
-    services: Annotated[
-        tuple[Annotated[str, Field(max_length=1000)], ...] | None,
-        Field(max_length=10, description="Apprise URLs, for administrators. Null: unchanged."),
-    ] = None
-    language: Annotated[
-        Language, Field(description="Of the messages, such as `es`. Default: `site.language`.")
-    ] = ""
-    other_language: Annotated[
-        Language, Field(description="As in the answer; it replaces the `language` `en`.")
-    ] = ""
 
 
 class NotificationRuleOut(RuleLanguage, RuleConditions, OneNotificationRule):
@@ -149,25 +111,8 @@ class DeliveryOut(ApiModel):
 class NotificationRuleEndpoints(EndpointSet):
     """The endpoints on notification rules."""
 
-    def __init__(
-        self,
-        service: NotificationService,
-        camera_rules: CameraRuleStore,
-        cameras: CameraLookup,
-        regions: Regions,
-        *,
-        actions: RuleActions,
-        conditions: RegionConditions,
-        evidence: AbsenceEvidence,
-    ) -> None:
-        self._conditions = conditions
-        self._actions = actions
-        self._previews = RulePreviews(service, cameras, regions)
-        self._cameras = cameras
-        self._targets = ConditionTargets(service, camera_rules, cameras, regions)
-        self.absences = AbsenceWatcher(service, evidence, self._targets.watched_cameras)
-        self._service = service
-        self._documents = service.documents
+    def __init__(self, editor: RuleEditor) -> None:
+        self._editor = editor
 
     @endpoint(
         name="list_notification_rules",
@@ -179,15 +124,9 @@ class NotificationRuleEndpoints(EndpointSet):
     )
     async def list(self, caller: Caller, _given: Nothing) -> NotificationRuleList:
         """The rules that the caller may change."""
-        rules = await self._documents.list(caller.tenant, NotificationRule)
-        rules.sort(key=lambda rule: rule.name.casefold())
-        rules = [rule for rule in rules if _may_change(caller, rule)]
-        targets = await self._targets.load(caller, rules)
-        fired = await self._service.inbox.last_fired(caller.tenant, [rule.id for rule in rules])
-        plans = await self._conditions.plans(caller)
         return NotificationRuleList(
-            items=[await self._out(caller, e, targets, fired.get(e.id), plans) for e in rules],
-            mode=(await self._documents.get_or(caller.tenant, Presence())).mode,
+            items=[_rule_out(each) for each in await self._editor.list_rules(caller)],
+            mode=await self._editor.mode(caller.tenant),
         )
 
     @endpoint(
@@ -200,38 +139,7 @@ class NotificationRuleEndpoints(EndpointSet):
     )
     async def put(self, caller: Caller, given: PutNotificationRule) -> NotificationRuleOut:
         """Add or replace a rule."""
-        conditions = {name: getattr(given, name) for name in RuleConditions.model_fields}
-        new = NotificationRule(id=given.id, owner=caller.actor, **conditions)
-        before = _checked(caller, await self._documents.get_or(caller.tenant, new))
-        targets = await self._targets.load(caller, [given])
-        if given.services or given.user not in ("", caller.principal.user):
-            caller.need(Role.ADMIN, "a rule with services or for another user")
-        await self._check(caller, given, targets, Condition() if before is new else before)
-        language = given.language or self._service.language
-        if given.other_language and given.language in ("", ENGLISH):
-            language = given.other_language
-        user = self._service.receiver(caller.tenant, given.user or before.user)
-        rule = before.with_language(language).replace(
-            **conditions,
-            owner=user.subject,
-            active_from_us=given.paused_until or min(before.active_from_us, now_us()),
-        )
-        if owns_search(rule) and (before is new or not owns_search(before)):
-            caller.need(Role.OPERATOR, "a rule with this id, which owns its saved search,")
-        # A rule whose zone was removed can still be paused or renamed.
-        if before is new or _place(before) != _place(rule):
-            check_places(caller, rule, targets, self._owner(caller, rule))
-        if given.services is not None:
-            urls = [url.strip() for url in given.services]
-            rule = rule.replace(
-                service_names=[await asyncio.to_thread(check_service_url, url) for url in urls],
-                services=[self._service.sender.seal_service(caller.tenant, url) for url in urls],
-            )
-        rule = await self._actions.change(user, rule, given, is_new_user=rule.owner != before.owner)
-        await self._service.rules.put(caller.tenant, rule)
-        fired = await self._service.inbox.last_fired(caller.tenant, [rule.id])
-        plans = await self._conditions.plans(caller)
-        return await self._out(caller, rule, targets, fired.get(rule.id), plans)
+        return _rule_out(await self._editor.put(caller, given))
 
     @endpoint(
         name="remove_notification_rule",
@@ -243,10 +151,8 @@ class NotificationRuleEndpoints(EndpointSet):
         status=204,
     )
     async def remove(self, caller: Caller, given: OneNotificationRule) -> RuleConditions:
-        """Remove a rule and its work; the inbox stays. The result is for the audit log."""
-        rule = await self._get(caller, given.id)
-        await self._service.rules.remove(caller.tenant, rule)
-        return RuleConditions(name=rule.name)
+        """Remove a rule. The result is for the audit log."""
+        return RuleConditions(name=(await self._editor.remove(caller, given.id)).name)
 
     @endpoint(
         name="send_test_notification",
@@ -258,19 +164,7 @@ class NotificationRuleEndpoints(EndpointSet):
     )
     async def send_test(self, caller: Caller, given: OneNotificationRule) -> DeliveryOut:
         """Send a message now, once."""
-        rule = await self._get(caller, given.id)
-        test = Notification(
-            id=0,
-            rule=rule.id,
-            rule_name=rule.name,
-            kind="test",
-            camera="",
-            label="",
-            event="",
-            at_us=now_us(),
-        )
-        user = self._service.receiver(caller.tenant, rule.user)
-        sent = await self._service.sender.send(user, rule, test)
+        sent = await self._editor.send_test(caller, given.id)
         return DeliveryOut(reached=len(sent.reached), problem=sent.problem)
 
     @endpoint(
@@ -284,22 +178,7 @@ class NotificationRuleEndpoints(EndpointSet):
     )
     async def preview(self, caller: Caller, given: PreviewNotificationRule) -> RulePreviewOut:
         """Apply a rule to stored events, as the caller sees them."""
-        rule = NotificationRule(owner=caller.actor, **dict(given.rule))
-        if rule.trigger == "health":
-            raise InvalidField("rule.trigger", "not all faults are stored: choose event or search")
-        targets = await self._targets.load(caller, [rule])
-        await self._check(caller, rule, targets, Condition(description=rule.description))
-        user = caller.principal
-        zones = [each for each in targets.zones_of(rule, user) if each.name in rule.zones]
-        cameras = {each.camera for each in zones} if rule.zones else targets.cameras_of(rule, user)
-        if not cameras:
-            return RulePreviewOut(messages=0, since=None)
-        named = caller.narrow(sorted(cameras) if rule.zones or rule.cameras or rule.groups else ())
-        drawn_us = max((each.updated_us for each in zones), default=0)
-        if rule.absence:
-            count, since_us = await self.absences.count_messages(user, rule)
-        else:
-            count, since_us = await self._previews.count(caller, rule, named, drawn_us)
+        count, since_us = await self._editor.preview(caller, given.rule)
         return RulePreviewOut(messages=count, since=format_time(since_us) if since_us else None)
 
     @endpoint(
@@ -312,28 +191,18 @@ class NotificationRuleEndpoints(EndpointSet):
     )
     async def zones(self, caller: Caller, _given: Nothing) -> ZoneList:
         """The zones of the caller's cameras."""
-        targets = await self._targets.load(caller)
-        naming: defaultdict[CameraZone, list[NotificationRule]] = defaultdict(list)
-        for rule in await self._documents.list(caller.tenant, NotificationRule):
-            if rule.zones and rule.trigger != "health":
-                for zone in targets.zones_of(rule, self._owner(caller, rule)):
-                    if zone.name in rule.zones:
-                        naming[zone].append(rule)
-        items = []
-        for zone in targets.zones:
-            if caller.principal.sees(zone.camera):
-                names = sorted(rule.name for rule in naming[zone] if _may_change(caller, rule))
-                others = len(naming[zone]) - len(names)
-                items.append(
-                    ZoneOut(
-                        camera=zone.camera,
-                        name=zone.name,
-                        title=zone.title or zone.name,
-                        rules=names,
-                        other_rules=others,
-                    )
+        return ZoneList(
+            items=[
+                ZoneOut(
+                    camera=zone.camera,
+                    name=zone.name,
+                    title=zone.title or zone.name,
+                    rules=sorted(rule.name for rule in rules if may_change(caller, rule)),
+                    other_rules=sum(not may_change(caller, rule) for rule in rules),
                 )
-        return ZoneList(items=items)
+                for zone, rules in await self._editor.list_zones(caller)
+            ]
+        )
 
     @endpoint(
         name="set_mode",
@@ -344,71 +213,44 @@ class NotificationRuleEndpoints(EndpointSet):
     )
     async def set_mode(self, caller: Caller, given: PresenceMode) -> PresenceMode:
         """Set the mode for all users of the tenant."""
-        if (await self._documents.get_or(caller.tenant, Presence())).mode != given.mode:
-            await self._documents.put(caller.tenant, Presence(mode=given.mode, since_us=now_us()))
+        await self._editor.set_mode(caller.tenant, given.mode)
         return given
 
-    async def _get(self, caller: Caller, id_: str) -> NotificationRule:
-        return _checked(caller, await self._documents.get(caller.tenant, NotificationRule, id_))
 
-    def _owner(self, caller: Caller, rule: NotificationRule) -> Principal:
-        """The rule of a disabled user is judged by the caller's cameras."""
-        return self._service.users.principal(caller.tenant, rule.user) or caller.principal
-
-    async def _check(
-        self, caller: Caller, given: RuleConditions, targets: RuleTargets, before: Condition
-    ) -> None:
-        given.check()
-        await self._targets.check(caller, given, before)
-        await self._targets.check_recognised(caller, given, targets, before)
-        if given.trigger == "search":
-            search = targets.searches.get(given.search)
-            if not (search and await visible_searches(self._cameras, caller, [search])):
-                raise InvalidField("search", "no saved search has this name: save one first")
-
-    async def _out(
-        self,
-        caller: Caller,
-        rule: NotificationRule,
-        targets: RuleTargets,
-        fired_us: int | None,
-        plans: Mapping[str, RegionPlan],
-    ) -> NotificationRuleOut:
-        is_paused = rule.active_from_us > now_us()
-        obstacle = targets.find_obstacle(rule, user := self._owner(caller, rule))
-        search = targets.searches.get(rule.search) if rule.trigger == "search" else None
-        with use_language(rule.other_language or rule.language):
-            warning = await self._targets.warning(
-                search.condition if search else rule, targets, user
-            )
-            zone = rule.zone_or(self._service.users.zone(caller.tenant))
-            note = rule.schedule.describe_location(zone) if rule.schedule else ""
-        is_unknown = caller.silent_regions and obstacle in ("no_zone", "other_objects")
-        return NotificationRuleOut(
-            **rule.model_dump(include={*RuleConditions.model_fields, "id", "service_names"}),
-            webhook_host=rule.webhook_host,
-            turn=rule.turn,
-            language=rule.language,
-            other_language=rule.other_language,
-            user=rule.user,
-            paused_until=format_time(rule.active_from_us) if is_paused else None,
-            last_fired=None if fired_us is None else format_time(fired_us),
-            obstacle=None if is_unknown else obstacle,
-            warning=warning,
-            note=note,
-            outdated_regions=tuple(sorted(name for name in plans if plans[name].lacks(rule))),
-        )
+def _rule_out(found: RuleStatus) -> NotificationRuleOut:
+    rule = found.rule
+    return NotificationRuleOut(
+        **rule.model_dump(include={*RuleConditions.model_fields, "id", "service_names"}),
+        webhook_host=rule.webhook_host,
+        turn=rule.turn,
+        language=rule.language,
+        other_language=rule.other_language,
+        user=rule.user,
+        paused_until=format_time(rule.active_from_us) if rule.active_from_us > now_us() else None,
+        last_fired=None if found.fired_us is None else format_time(found.fired_us),
+        obstacle=found.obstacle,
+        warning=found.warning,
+        note=found.note,
+        outdated_regions=found.outdated_regions,
+    )
 
 
-def _place(rule: RuleConditions) -> tuple[object, ...]:
-    return {*rule.zones}, {*rule.cameras}, {*rule.groups}, {*rule.rules}, rule.direction
+@dataclass(frozen=True, slots=True)
+class PresetCalls:
+    """For `RuleActions`: calls endpoints as a request does, so that it reaches a site's camera."""
 
+    catalogue: Catalogue
 
-def _may_change(caller: Caller, rule: NotificationRule) -> bool:
-    return rule.owner == caller.actor or caller.principal.role is Role.ADMIN
+    async def list_presets(self, caller: Caller, camera: str) -> list[tuple[str, str]]:
+        """The id and the name of each preset."""
+        found = await self._call(caller, "list_presets", id=camera)
+        assert isinstance(found, PresetList)
+        return [(each.preset, each.name) for each in found.items]
 
+    async def go_to_preset(self, caller: Caller, camera: str, preset: str) -> None:
+        """Turn a camera."""
+        await self._call(caller, "go_to_preset", id=camera, preset=preset)
 
-def _checked(caller: Caller, rule: NotificationRule) -> NotificationRule:
-    if not _may_change(caller, rule):
-        raise missing_document(NotificationRule, rule.id)
-    return rule
+    async def _call(self, caller: Caller, name: str, **values: str) -> object:
+        called = self.catalogue[name]
+        return await called.call(called.authorise(caller, values), called.takes(**values))

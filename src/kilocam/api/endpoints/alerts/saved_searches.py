@@ -1,43 +1,35 @@
-"""Endpoints on saved searches and their alerts."""
+"""Endpoints on saved searches and their alerts, also those that `ask` has proposed."""
 
 from collections.abc import Awaitable, Callable
-from dataclasses import replace
+from dataclasses import dataclass
+from functools import partial
 from typing import Annotated
 
 from pydantic import AfterValidator, Field
 
-from kilocam.alerts.condition import ALL_HOURS, Condition, check_condition
+from kilocam.alerts.condition import ALL_HOURS, Condition
+from kilocam.alerts.notifications.search_editor import SearchEditor
 from kilocam.alerts.released_searches import released_labels, released_words
-from kilocam.alerts.saved_searches import SavedSearchStore, describe_taken_name
 from kilocam.alerts.types import Alert, SavedSearch
-from kilocam.alerts.visibility import visible_searches
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
-from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets, check_places
 from kilocam.api.endpoints.events.events import Limit
 from kilocam.api.endpoints.typed_times import TypedTimes
 from kilocam.ask import AlertReading, Question
+from kilocam.ask.public_plan import Plan
 from kilocam.core import format_time
-from kilocam.core.languages import translate
+from kilocam.core.languages import language_codes
 from kilocam.core.types.active_hours import ActiveHours
 from kilocam.core.types.api_model import ApiModel, Nothing
-from kilocam.events import InvalidEventRequest
-from kilocam.events.kinds.reported_events import FAULT_LABELS
 from kilocam.events.public_event import EventOut, event_out
-from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.fleet import InvalidField, Role
+from kilocam.fleet import DisplayName, InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.alerts.alert_reader import AlertReader, resume_number
-from kilocam.sites.regions.alerts.sent_conditions import RegionConditions
 
 _MAX_ALERTS = 500
 Name = Annotated[str, Field(min_length=1, max_length=100)]
-ReadAlert = Callable[[Caller, Question, TypedTimes], Awaitable[AlertReading]]
-"""Gives the condition of a sentence or a plan."""
 
 
-def check_search_name(name: str) -> str:
-    """Return the name if a URL can have it."""
+def _check_name(name: str) -> str:
     if name in (".", ".."):  # URLs treat them as folders, also when escaped (WHATWG URL)
         raise ValueError("it means a folder in URLs: choose another name")
     return name
@@ -46,7 +38,7 @@ def check_search_name(name: str) -> str:
 class SaveSearch(TypedTimes):
     """A search for new events."""
 
-    name: Annotated[Name, AfterValidator(check_search_name)]
+    name: Annotated[Name, AfterValidator(_check_name)]
     query: Annotated[
         str,
         Field(
@@ -135,30 +127,36 @@ class AlertList(RegionalAnswer):
     ]
 
 
-class SavedSearchEndpoints(EndpointSet):
-    """The endpoints on saved searches."""
+class CreateAlert(TypedTimes):
+    """A proposed alert that the user agrees to."""
 
-    def __init__(
-        self,
-        searches: SavedSearchStore,
-        cameras: CameraLookup,
-        read_alert: ReadAlert,
-        *,
-        remove_rules: Callable[[str, str], Awaitable[None]] | None = None,
-        regions: Regions | None = None,
-        targets: ConditionTargets | None = None,
-        conditions: RegionConditions | None = None,
-        has_captions: bool = False,
-    ) -> None:
-        """`remove_rules` removes the notification rules that belong to a tenant's search."""
-        self._remove_rules = remove_rules
-        self._read_alert = read_alert
-        self._has_captions = has_captions
-        self._searches = searches
-        self._cameras = cameras
-        self._targets = targets
-        self._conditions = conditions
-        self._reader = AlertReader(searches, cameras, regions or Regions())
+    name: Annotated[
+        DisplayName,
+        AfterValidator(_check_name),
+        Field(description="Of the saved search, and the title of its messages."),
+    ]
+    plan: Annotated[Plan, Field(description="From `ask`, with the intent `alert`.")]
+    user: Annotated[
+        str, Field(description="Id of the user to notify, for administrators. Default: you.")
+    ] = ""
+
+
+class CreatedAlert(SavedOut):
+    """The saved search, and its notification rule. An absence or a problem has only the rule."""
+
+    rule: Annotated[
+        str | None, Field(description="Id of the rule. Null: the caller is no person to notify.")
+    ]
+
+
+@dataclass(frozen=True, slots=True)
+class SavedSearchEndpoints(EndpointSet):
+    """The endpoints; `read_alert` gives the condition of a sentence or a plan."""
+
+    editor: SearchEditor
+    reader: AlertReader
+    read_alert: Callable[[Caller, Question, TypedTimes], Awaitable[AlertReading]]
+    has_captions: bool
 
     @endpoint(
         name="save_search",
@@ -170,52 +168,17 @@ class SavedSearchEndpoints(EndpointSet):
     )
     async def save(self, caller: Caller, given: SaveSearch) -> SavedOut:
         """Save a search."""
+        search = partial(SavedSearch, name=given.name, query=given.query)
         if given.condition is not None:
-            saved = await self._save_condition(caller, given, given.condition)
-        elif given.query:
-            saved = await self._save_query(caller, given)
-        else:
+            return _saved_out(
+                await self.editor.save_condition(caller, search(condition=given.condition))
+            )
+        if not given.query:
             raise InvalidField("query", "say what to wait for, here or in `condition`")
-        late = await self._conditions.publish(caller, saved) if self._conditions else ""
-        return saved_out(replace(saved, note=f"{saved.note} {late}".strip()))
-
-    async def _save_condition(
-        self, caller: Caller, given: SaveSearch, condition: Condition
-    ) -> SavedSearch:
-        check_condition(condition)
-        if condition.absence:
-            raise InvalidField("absence", "a saved search finds events: use a notification rule")
-        if self._targets:
-            await self._targets.check(caller, condition)
-            targets = await self._targets.load(caller, [condition])
-            check_places(caller, condition, targets, caller.principal)
-        note = await self._targets.review(caller, condition) if self._targets else ""
-        search = SavedSearch(name=given.name, query=given.query, condition=condition, note=note)
-        return (await self._searches.add(caller.tenant, search))[0]
-
-    async def _save_query(self, caller: Caller, given: SaveSearch) -> SavedSearch:
-        question = Question(text=given.query, is_search=True, has_captions=self._has_captions)
-        reading = await self._read_alert(caller, question, given)
-        condition = reading.condition
-        if condition.absence or not set(condition.problems) <= set(FAULT_LABELS):
-            raise InvalidEventRequest(
-                "a saved search finds events, and this is none: put the `condition` of POST "
-                "/v1/conditions/read into a notification rule, or confirm it with POST /v1/alerts"
-            )
-        if faults := [
-            kind.rpartition("_")[2] for kind in condition.problems
-        ]:  # they are events too
-            condition = condition.model_copy(
-                update={"problems": (), "words": (" or ".join(faults),)}
-            )
-        await check_words(self._searches, caller, condition)
-        warning = await self._targets.review(caller, condition) if self._targets else ""
-        note = f"{reading.note} {warning}".strip()
-        search = SavedSearch(name=given.name, query=given.query, condition=condition, note=note)
-        saved, is_new = await self._searches.add(caller.tenant, search)
-        if not is_new:
-            raise InvalidEventRequest(describe_taken_name(given.name))
-        return saved
+        question = Question(text=given.query, is_search=True, has_captions=self.has_captions)
+        reading = await self.read_alert(caller, question, given)
+        read = search(condition=reading.condition, note=reading.note)
+        return _saved_out(await self.editor.save_sentence(caller, read))
 
     @endpoint(
         name="list_searches",
@@ -226,12 +189,9 @@ class SavedSearchEndpoints(EndpointSet):
         reach=Reach.PERMITTED,
         tool=True,
     )
-    async def list(self, caller: Caller, given: Nothing) -> SavedList:
-        """The saved searches, except those with cameras or names that the caller may not see."""
-        del given
-        searches = await self._searches.list_searches(caller.tenant)
-        visible = await visible_searches(self._cameras, caller, searches)
-        return SavedList(items=[saved_out(each) for each in visible])
+    async def list(self, caller: Caller, _given: Nothing) -> SavedList:
+        """The saved searches that the caller may see."""
+        return SavedList(items=[_saved_out(e) for e in await self.editor.list_searches(caller)])
 
     @endpoint(
         name="remove_search",
@@ -242,12 +202,8 @@ class SavedSearchEndpoints(EndpointSet):
         status=204,
     )
     async def remove(self, caller: Caller, given: OneSearch) -> Nothing:
-        """Remove a saved search; its rules go first, so that a crash leaves none without it."""
-        if self._remove_rules is not None:
-            await self._remove_rules(caller.tenant, given.name)
-        await self._searches.delete(caller.tenant, given.name)
-        if self._conditions:
-            await self._conditions.publish(caller)
+        """Remove a saved search, and its rules."""
+        await self.editor.remove(caller, given.name)
         return Nothing()
 
     @endpoint(
@@ -264,22 +220,31 @@ class SavedSearchEndpoints(EndpointSet):
         # The newest alerts may be those of cameras that the caller does not see.
         filtered = given.after is None and caller.principal.cameras is not None
         limit = _MAX_ALERTS if filtered else given.limit
-        found, unread, after = await self._reader.read(caller, given.after, limit)
+        found, unread, after = await self.reader.read(caller, given.after, limit)
         items = [alert_out(each) for each in found[-given.limit :]]
         return AlertList(items=items, after=resume_number(after, unread))
 
-
-async def check_words(searches: SavedSearchStore, caller: Caller, condition: Condition) -> None:
-    """Refuse the words of a sentence if full-text search ignores them all."""
-    words = " ".join(condition.words)
-    if words and not await searches.can_find(caller.tenant, words):
-        raise InvalidEventRequest(
-            translate(
-                'This alert would never fire, because I cannot recognise "{words}". Put spoken or '
-                "written words in quotation marks.",
-                words=words,
-            )
+    @endpoint(
+        name="create_alert",
+        summary="Confirm an alert that ask has proposed, and be notified.",
+        method="POST",
+        path="/v1/alerts",
+        needs=Role.OPERATOR,
+        status=201,
+        tool=True,
+        writes=True,
+    )
+    async def create(self, caller: Caller, given: CreateAlert) -> CreatedAlert:
+        """Save the search and its rule."""
+        user = self.editor.find_receiver(caller, given.user)
+        is_known = given.plan.language in language_codes()
+        language = given.plan.language if is_known else self.editor.service.language
+        reading = await self.read_alert(caller, Question(plan=given.plan, language=language), given)
+        search = SavedSearch(
+            name=given.name, query=given.name, condition=reading.condition, note=reading.note
         )
+        saved, rule = await self.editor.add_alert(caller, search, user, language)
+        return CreatedAlert(**dict(_saved_out(saved)), rule=rule)
 
 
 def alert_out(alert: Alert) -> AlertOut:
@@ -293,8 +258,7 @@ def alert_out(alert: Alert) -> AlertOut:
     )
 
 
-def saved_out(search: SavedSearch) -> SavedOut:
-    """A saved search in the form of the API."""
+def _saved_out(search: SavedSearch) -> SavedOut:
     condition = search.condition
     return SavedOut(
         name=search.name,

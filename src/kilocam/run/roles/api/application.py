@@ -55,7 +55,6 @@ from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.cameras.onvif.controls import CameraControls
 from kilocam.core import SystemClock
 from kilocam.core.metrics import Metrics
-from kilocam.events import Event
 from kilocam.events.cases.exports import Exports
 from kilocam.events.cases.keep_footage import KeepSteps
 from kilocam.events.cases.store import CaseStore
@@ -126,11 +125,7 @@ async def build_application(
     sign_in = _user_sign_in(installation, stores, identity, GuessLimit(peers=peers))
     allowed = installation.settings.security.tenant_networks
     networks = TenantNetworks(allowed, stores.fleet.camera_hosts)
-
-    async def check_picture(tenant: str, event: Event, text: str, limit_s: float) -> bool | None:
-        return await alerts.judge.check_event(tenant, event, text, limit_s)  # it is built below
-
-    notifying = build_notifying(installation, stores, catalogue, networks, check_picture)
+    notifying = build_notifying(installation, stores, catalogue, networks, lambda: judge)
     notifications, health = notifying.service, notifying.health
     clips = open_clip_files(installation, stores.database)
     written, sites = OperationFiles(clips), SiteCameras(stores.database, stores.fleet)
@@ -158,9 +153,8 @@ async def build_application(
         services,
         server,
         stack,
-        notifications=notifications,
+        searches=notifying.searches,
         health=health,
-        conditions=notifying.conditions,
         exports=exports,
     )
     alerts = AlertChecker(
@@ -199,7 +193,7 @@ async def build_application(
         HealthEndpoints(overview),
         *_settings_endpoints(installation, stores, server, model_manager, networks),
         CaseEndpoints(cases, exporter, keeping, exports),
-        *notifying.operations,
+        *notifying.endpoints,
         EventAddressEndpoints(stores.fleet),
         PlateListEndpoints(documents, stores.cameras.plates, stores.users.zone, stores.searches),
         *on_people,

@@ -9,15 +9,13 @@ from typing import Protocol, TypeVar
 
 from kilocam.alerts.checker import EventJudge
 from kilocam.alerts.health.camera_health import CameraHealthMonitor
-from kilocam.alerts.notifications import NotificationService
+from kilocam.alerts.notifications.search_editor import SearchEditor
 from kilocam.alerts.outputs import OutputStatusReader
 from kilocam.analysis.on_demand.camera_probe import PlayingProber
 from kilocam.api import ApiServices, Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.endpoints.accounts.sign_in_links import SignInLinkEndpoints
 from kilocam.api.endpoints.accounts.tokens import TokenEndpoints
-from kilocam.api.endpoints.alerts.alerts_in_words import AlertPlanEndpoints
-from kilocam.api.endpoints.alerts.condition_targets import ConditionTargets
 from kilocam.api.endpoints.alerts.outputs import OutputEndpoints
 from kilocam.api.endpoints.alerts.saved_searches import SavedSearchEndpoints
 from kilocam.api.endpoints.ask.ask import AskEndpoints, preview_alert
@@ -80,7 +78,6 @@ from kilocam.events.retention.rule_changes import RetentionRules
 from kilocam.events.retention.rule_store import load_default_keep_us
 from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.events.retention.store_reports import StoreReport
-from kilocam.events.visibility.picture_checks import PictureChecks
 from kilocam.fleet import AddressCipher, SiteCameras, load_camera_rules
 from kilocam.fleet.reports import Report, ReportReader
 from kilocam.run.installation.installation import Installation
@@ -91,7 +88,7 @@ from kilocam.run.roles.api.state_boxes import state_box_endpoints
 from kilocam.run.roles.api.stores import ApiStores
 from kilocam.sites.receiving.fetches import FootageFetches
 from kilocam.sites.receiving.receiver import SiteReceiver
-from kilocam.sites.regions.alerts.sent_conditions import RegionConditions
+from kilocam.sites.regions.alerts.alert_reader import AlertReader
 from kilocam.sites.regions.questions.regional_reads import RegionalReadsOpener
 from kilocam.sites.review.calls import RegionalReview
 from kilocam.sites.review.incidents import Incidents
@@ -156,8 +153,7 @@ async def event_endpoints(
     server: ApiServer,
     stack: AsyncExitStack,
     *,
-    notifications: NotificationService,
-    conditions: RegionConditions,
+    searches: SearchEditor,
     health: CameraHealthMonitor,
     exports: Exports,
 ) -> tuple[Sequence[EndpointGroup], EventJudge]:
@@ -194,7 +190,7 @@ async def event_endpoints(
         charts=CallerCharts(ChartService(database, SystemClock()), fleet, cameras),
         searches=stores.searches,
         pictures=pictures,
-        abilities=notifications.abilities,
+        abilities=searches.service.abilities,
         state_boxes=stores.state_boxes.store,
     )
     across_sites = RegionalReadsOpener(stores.regions, sources, stores.state_boxes)
@@ -214,13 +210,11 @@ async def event_endpoints(
         EventEndpoints(events, stores.feed, cameras, stores.regions),
         ChartEndpoints(reads, zone_of),
         SearchEndpoints(reads, zone_of),
-        *_alert_endpoints(
-            installation,
-            stores,
-            asking,
-            pictures,
-            notifications=notifications,
-            conditions=conditions,
+        SavedSearchEndpoints(
+            searches,
+            AlertReader(stores.searches, cameras, stores.regions),
+            asking.read_alert,
+            has_captions=settings.llm.describes,
         ),
         SimilarityEndpoints(reads),
         AnalysisEndpoints(events, cameras, backfills, stores.regions),
@@ -240,40 +234,6 @@ async def event_endpoints(
         SkippedWindowEndpoints(stores.operations, fleet),
         asking,
     ), pictures
-
-
-def _alert_endpoints(
-    installation: Installation,
-    stores: ApiStores,
-    asking: AskEndpoints,
-    pictures: PictureChecks,
-    *,
-    notifications: NotificationService,
-    conditions: RegionConditions,
-) -> Sequence[EndpointGroup]:
-    rules, regions = stores.fleet.rules, stores.regions
-    targets = ConditionTargets(notifications, rules, stores.cameras, regions)
-    return (
-        SavedSearchEndpoints(
-            stores.searches,
-            stores.cameras,
-            asking.read_alert,
-            remove_rules=notifications.rules.remove_alert_rules,
-            regions=regions,
-            targets=targets,
-            conditions=conditions,
-            has_captions=installation.settings.llm.describes,
-        ),
-        AlertPlanEndpoints(
-            notifications,
-            rules,
-            asking.read_alert,
-            pictures,
-            regions,
-            conditions=conditions,
-            targets=targets,
-        ),
-    )
 
 
 def _review_endpoints(stores: ApiStores, digests: DigestCache) -> Sequence[EndpointGroup]:

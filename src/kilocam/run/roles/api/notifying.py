@@ -1,11 +1,12 @@
 """Puts notifications together with what they watch: regions, and the health of cameras."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
 
 from kilocam.alerts.abilities import AbilityReader
-from kilocam.alerts.absence.evidence import CheckPicture, LocalEvidence
+from kilocam.alerts.absence.evidence import LocalEvidence
+from kilocam.alerts.checker import EventJudge
 from kilocam.alerts.health.camera_health import CameraHealthMonitor
 from kilocam.alerts.notifications import (
     Inbox,
@@ -13,9 +14,14 @@ from kilocam.alerts.notifications import (
     NotificationService,
     PushSender,
 )
-from kilocam.alerts.notifications.absences import CHECK_S
+from kilocam.alerts.notifications.absences import CHECK_S, AbsenceWatcher
 from kilocam.alerts.notifications.apprise_services import ServiceSender
+from kilocam.alerts.notifications.condition_targets import ConditionTargets
+from kilocam.alerts.notifications.notified_events import NotifiedEvents
 from kilocam.alerts.notifications.problems.notifier import ProblemNotifier
+from kilocam.alerts.notifications.rule_actions import RuleActions
+from kilocam.alerts.notifications.rule_editor import RuleEditor
+from kilocam.alerts.notifications.search_editor import SearchEditor
 from kilocam.alerts.notifications.stored_rules import StoredRules
 from kilocam.alerts.past import PastMatcher
 from kilocam.analysis.models.manifest import (
@@ -28,30 +34,23 @@ from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.endpoints.alerts.condition_choices import ConditionChoiceEndpoints
 from kilocam.api.endpoints.alerts.inbox import InboxEndpoints
-from kilocam.api.endpoints.alerts.notification_rules import NotificationRuleEndpoints
-from kilocam.api.endpoints.alerts.rule_actions import RuleActions
+from kilocam.api.endpoints.alerts.notification_rules import NotificationRuleEndpoints, PresetCalls
 from kilocam.api.problems import ProblemTranslator
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
-from kilocam.core.background import share_calls
 from kilocam.core.database.exclusive_work import ExclusiveLock
-from kilocam.core.types.geometry import Box
 from kilocam.core.types.object_classes import SOUND
 from kilocam.events import (
     BackfillRequestStore,
     CameraFaultStore,
-    Event,
     RuleHitStore,
 )
 from kilocam.events.kinds.faces import FACE_MODEL
 from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
-from kilocam.events.reports.story.facts import NO_PATH, ObjectPath, PathStore
+from kilocam.events.reports.story.facts import PathStore
 from kilocam.fleet import (
     AddressCipher,
-    Principal,
     load_camera_rules,
 )
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.names.known_names import KnownNames
 from kilocam.run.installation.installation import Installation
 from kilocam.run.roles.api.endpoint_groups import (
     EndpointGroup,
@@ -59,20 +58,23 @@ from kilocam.run.roles.api.endpoint_groups import (
 from kilocam.run.roles.api.stores import ApiStores
 from kilocam.sites.regions.alerts.absence_evidence import RegionEvidence
 from kilocam.sites.regions.alerts.notification_feed import RegionFollower
-from kilocam.sites.regions.alerts.notified_events import NotifiedEvents
+from kilocam.sites.regions.alerts.notified_events import RegionEvents
+from kilocam.sites.regions.alerts.rule_previews import RulePreviews
 from kilocam.sites.regions.alerts.sent_conditions import RegionConditions
+from kilocam.sites.regions.camera_abilities import AllAbilities, share_vision_check
 from kilocam.sites.regions.object_paths import PathLookup
+from kilocam.sites.regions.zones import AllZones
 
 
 @dataclass(frozen=True, slots=True)
 class Notifying:
-    """Services that must run, and their operations."""
+    """Services that must run, and their endpoints; those of `searches` also need questions."""
 
     service: NotificationService
     follower: RegionFollower
-    conditions: RegionConditions
+    searches: SearchEditor
     health: CameraHealthMonitor
-    operations: Sequence[EndpointGroup]
+    endpoints: Sequence[EndpointGroup]
 
 
 def build_notifying(
@@ -80,83 +82,84 @@ def build_notifying(
     stores: ApiStores,
     catalogue: Catalogue,
     networks: TenantNetworks,
-    check_picture: CheckPicture,
+    judge: Callable[[], EventJudge],
 ) -> Notifying:
-    """Rules act by the operations of `catalogue`, which may be added later."""
-    documents = stores.fleet.documents
-    notified = NotifiedEvents(stores.events, stores.playback, stores.cameras, stores.regions)
+    """The endpoints of `catalogue`, and the result of `judge`, may come to exist later."""
+    database, regions, presets = stores.database, stores.regions, PresetCalls(catalogue)
+    paths, sites = PathStore(database), stores.site_links.directory
+    events = NotifiedEvents(stores.events, stores.playback, stores.cameras, paths, sites)
+    events.regions = region_events = RegionEvents(events, PathLookup(paths, regions), regions)
     actions = RuleActions(
-        catalogue=catalogue,
-        documents=documents,
+        documents=stores.fleet.documents,
         cipher=AddressCipher(installation.keyring),
         networks=networks,
         audit_log=stores.audit_log,
-        translator=ProblemTranslator(PROBLEMS),
-        event=share_calls(notified.event),
+        event=events.event,
+        list_presets=presets.list_presets,
+        go_to_preset=presets.go_to_preset,
+        to_problem=ProblemTranslator(PROBLEMS).problem,
     )
-    notifications = _notification_service(installation, stores, networks, notified, actions)
-    stores.users.on_administrator = partial(
-        notifications.rules.add_fault_rule, language=notifications.language
-    )
-    faults = CameraFaultStore(stores.database)
-    conditions = RegionConditions(notifications, stores.cameras, stores.regions)
-    follower = RegionFollower(notifications, faults, stores.cameras, stores.regions, conditions)
+    service = _notification_service(installation, stores, networks, events, actions)
+    stores.users.on_administrator = partial(service.rules.add_fault_rule, language=service.language)
+    conditions = RegionConditions(service, regions)
+    follower = RegionFollower(service, CameraFaultStore(database), regions, conditions)
     health = CameraHealthMonitor(
-        stores.database,
+        database,
         stores.statuses,
         tenants=stores.fleet.tenant_ids,
         footage=stores.playback.footage,
-        is_checker=notifications.checks_health,
+        is_checker=service.checks_health,
         region_faults=follower.faults,
     )
-    backfills = BackfillRequestStore(stores.database, installation.limits.shares.divide(1).backfill)
-    local = LocalEvidence(
-        stores.database, notifications.past, backfills, notifications.abilities, check_picture
+    zones = AllZones(stores.fleet.rules, regions)
+    targets = ConditionTargets(
+        service=service,
+        load_zones=zones.load,
+        load_drawn_rules=zones.drawn_rules,
+        load_abilities=AllAbilities(service.abilities, regions).load,
+        has_vision_model=share_vision_check(regions, judge),
     )
-    evidence = RegionEvidence(local, stores.events, stores.cameras, stores.regions)
-    rules = NotificationRuleEndpoints(
-        notifications,
-        stores.fleet.rules,
-        stores.cameras,
-        stores.regions,
+    rules = RuleEditor(
+        service=service,
+        targets=targets,
         actions=actions,
-        conditions=conditions,
-        evidence=evidence,
+        absences=_watch_absences(installation, stores, targets, judge),
+        count_messages=RulePreviews(service, regions).count,
+        find_outdated=conditions.find_outdated,
     )
-    notifications.further_steps["looking for absences"] = rules.absences.check, CHECK_S
-    operations: Sequence[EndpointGroup] = (
-        rules,
-        InboxEndpoints(notifications.sender, notified),
+    endpoints: Sequence[EndpointGroup] = (
+        NotificationRuleEndpoints(rules),
+        InboxEndpoints(service.sender, region_events),
         ConditionChoiceEndpoints(stores.cameras),
     )
-    return Notifying(notifications, follower, conditions, health, operations)
+    searches = SearchEditor(service, targets, conditions.publish)
+    return Notifying(service, follower, searches, health, endpoints)
+
+
+def _watch_absences(
+    installation: Installation,
+    stores: ApiStores,
+    targets: ConditionTargets,
+    judge: Callable[[], EventJudge],
+) -> AbsenceWatcher:
+    service, database = targets.service, stores.database
+    backfills = BackfillRequestStore(database, installation.limits.shares.divide(1).backfill)
+    local = LocalEvidence(
+        database, service.past, backfills, service.abilities, lambda *e: judge().check_event(*e)
+    )
+    evidence = RegionEvidence(local, stores.events, stores.cameras, stores.regions)
+    absences = AbsenceWatcher(service, evidence, targets.watched_cameras)
+    service.further_steps["looking for absences"] = absences.check, CHECK_S
+    return absences
 
 
 def _notification_service(
     installation: Installation,
     stores: ApiStores,
     networks: TenantNetworks,
-    notified: NotifiedEvents,
+    events: NotifiedEvents,
     actions: RuleActions,
 ) -> NotificationService:
-    async def visible(user: Principal, events: Sequence[Event]) -> Sequence[Event]:
-        return await stores.cameras.redact_events(
-            Caller(tenant=user.tenant, principal=user), events
-        )
-
-    async def shows_picture(user: Principal, camera: str, box: Box) -> bool:
-        caller = Caller(tenant=user.tenant, principal=user)
-        return await stores.cameras.shows_picture(caller, camera, box)
-
-    async def known_names(user: Principal) -> KnownNames:
-        return await stores.cameras.known_names(Caller(tenant=user.tenant, principal=user))
-
-    paths = PathLookup(PathStore(stores.database), stores.regions)
-
-    async def path(user: Principal, event: Event) -> ObjectPath:
-        found = await paths.find(Caller(tenant=user.tenant, principal=user), [event])
-        return found.get(event.id, NO_PATH)
-
     settings, keyring = installation.settings, installation.keyring
     documents, inbox = stores.fleet.documents, Inbox(stores.database)
     sender = NotificationSender(
@@ -164,16 +167,13 @@ def _notification_service(
         documents=documents,
         users=stores.users,
         inbox=inbox,
-        picture=share_calls(notified.picture),
-        event=actions.event,
+        events=events,
         actions=actions.receivers,
         push=PushSender(keyring, settings.push),
         cipher=AddressCipher(keyring),
         services=ServiceSender(networks.service_rule),
-        path=share_calls(path),
         public_url=settings.http.public_url,
         searches=stores.searches,
-        known_names=known_names,
     )
     lock = ExclusiveLock(installation.database_url, installation.database_secrets, "health checks")
     hits = RuleHitStore(stores.database, load_camera_rules)
@@ -189,9 +189,7 @@ def _notification_service(
         problems=ProblemNotifier(stores.database, stores.users, rules, sender.wake),
         inbox=inbox,
         sender=sender,
-        visible=visible,
-        shows_picture=shows_picture,
-        known_names=known_names,
+        cameras=stores.cameras,
         abilities=AbilityReader(stores.database, _missing_model),
         language=settings.site.language,
         health_lock=lock if installation.has_api_peers else None,

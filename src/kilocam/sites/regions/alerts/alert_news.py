@@ -14,7 +14,6 @@ from kilocam.alerts.visibility import visible_alerts
 from kilocam.core import now_us
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import ChangeCursor, Event
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access.caller import Caller
 from kilocam.sites.regions.alerts.alert_reader import AlertNumber
 
@@ -49,9 +48,9 @@ class News(BaseModel):
 class NewsReader:
     """It keeps no cursor, so the central server can ask again for what it has not stored."""
 
-    def __init__(self, service: NotificationService, cameras: CameraLookup) -> None:
+    def __init__(self, service: NotificationService) -> None:
         self._service = service
-        self._cameras = cameras
+        self._cameras = service.cameras
         self._copies = service.searches.of_central
 
     async def read(self, caller: Caller, position: Position, watches: Watches[Watch]) -> News:

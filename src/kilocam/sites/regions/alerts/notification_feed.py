@@ -25,7 +25,6 @@ from kilocam.core.types.reported_status import CameraFault
 from kilocam.core.units import DAY_US
 from kilocam.events import CameraFaultStore
 from kilocam.events.kinds.reported_events import FAULT_LABELS
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Document, Principal, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.sites.calls.links import LinkedSite
@@ -60,13 +59,11 @@ class RegionFollower:
         self,
         service: NotificationService,
         faults: CameraFaultStore,
-        cameras: CameraLookup,
         regions: Regions,
         conditions: RegionConditions,
     ) -> None:
         self._service = service
         self._fault_store = faults
-        self._cameras = cameras
         self._regions = regions
         self._conditions = conditions
         self._lasting = regions.share("list_faults", Nothing, _Faults, self._local_faults)
@@ -150,7 +147,7 @@ class RegionFollower:
         conditions = {each.name: each.condition for each in searches}
         return [
             each
-            for each in await self._cameras.redact_results(server_caller(tenant), alerts)
+            for each in await self._service.cameras.redact_results(server_caller(tenant), alerts)
             if each.search in conditions and conditions[each.search].accepts_plate(each.event)
             if conditions[each.search].accepts_name(each.event)
         ]

@@ -9,7 +9,6 @@ from kilocam.alerts.watch_cache import known_fields
 from kilocam.core.types.object_classes import CAMERA_GROUPS
 from kilocam.core.units import find_timezone
 from kilocam.events import Event
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access.caller import Caller
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.alerts.condition_plans import (
@@ -41,11 +40,9 @@ class _Matches:
 class RulePreviews:
     """Groups, lists of plates and the time zone are those of this server."""
 
-    def __init__(
-        self, service: NotificationService, cameras: CameraLookup, regions: Regions
-    ) -> None:
+    def __init__(self, service: NotificationService, regions: Regions) -> None:
         self._service = service
-        self._cameras = cameras
+        self._cameras = service.cameras
         self._call = regions.share("try_condition", _Trial[Json], _Matches, self._try, longest_s=30)
         self._released = regions.share(
             "try_rule", _Trial[ReleasedRule], _Matches, self._try_released, longest_s=30

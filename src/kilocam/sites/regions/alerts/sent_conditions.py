@@ -19,7 +19,6 @@ from kilocam.core.cache import Cache
 from kilocam.core.languages import translate
 from kilocam.core.types.api_model import Nothing
 from kilocam.core.units import SECOND_US
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.links import LinkedSite
@@ -80,12 +79,10 @@ class _Received:
 class RegionConditions:
     """Conditions only read events, so `edge.allow = "view"` is enough for them."""
 
-    def __init__(
-        self, service: NotificationService, cameras: CameraLookup, regions: Regions
-    ) -> None:
+    def __init__(self, service: NotificationService, regions: Regions) -> None:
         self._service = service
         self._regions = regions
-        self._reader = NewsReader(service, cameras)
+        self._reader = NewsReader(service)
         self._released = ReleasedCalls(self._reader, service.searches.of_central, regions)
         share = regions.share
         self._vocabulary = share("get_vocabulary", Nothing, Vocabulary, _own_vocabulary)
@@ -124,16 +121,18 @@ class RegionConditions:
             found = Vocabulary()
         return self._vocabularies.put((site.tenant, site.name), found, lifetime_us=_VOCABULARY_US)
 
-    async def plans(self, caller: Caller) -> dict[str, RegionPlan]:
-        """Those of the caller's regions that answer."""
-        found = {}
+    async def find_outdated(
+        self, caller: Caller, rules: Sequence[NotificationRule]
+    ) -> dict[str, tuple[str, ...]]:
+        """By the id of each rule: the caller's regions that answer, and cannot check it."""
+        plans = {}
 
         async def ask(site: LinkedSite) -> None:
             with suppress(Problem):
-                found[site.name] = await self.plan(caller, site)
+                plans[site.name] = await self.plan(caller, site)
 
         await asyncio.gather(*map(ask, await self._regions.concerned(caller)))
-        return found
+        return {e.id: tuple(sorted(name for name in plans if plans[name].lacks(e))) for e in rules}
 
     async def read_news(
         self, caller: Caller, site: LinkedSite, plan: RegionPlan, after: Position

@@ -7,7 +7,7 @@ run with the present permissions of the rule's user.
 import json
 import socket
 import ssl
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property, partial
@@ -15,16 +15,13 @@ from typing import Annotated
 
 from pydantic import BaseModel, Field
 
-from kilocam.alerts.notifications import Notification, NotificationRule
 from kilocam.alerts.notifications.delivery.receivers import Receiver
+from kilocam.alerts.notifications.inbox import Notification
 from kilocam.alerts.notifications.message import NotificationMessage
 from kilocam.alerts.notifications.problems.names import problem_of
-from kilocam.alerts.notifications.rules import PresetTurn
+from kilocam.alerts.notifications.rules import NotificationRule, PresetTurn
 from kilocam.alerts.outputs.errors import OutputError
 from kilocam.alerts.outputs.webhook import open_client, post_json, webhook_host
-from kilocam.api.catalogue import Catalogue
-from kilocam.api.endpoints.cameras.camera_controls import PresetList
-from kilocam.api.problems import ProblemTranslator
 from kilocam.core import KilocamError, format_time, now_us, parse_timed_id
 from kilocam.core.ids import EventSource, source_of_event
 from kilocam.core.network.network_rule import AddressClosed
@@ -94,15 +91,23 @@ class _LastTurn(Document):
 
 @dataclass(frozen=True, kw_only=True)
 class RuleActions:
-    """Checks actions when a rule is saved, and runs them; `event` is as a user may see it."""
+    """Checks actions when a rule is saved, and runs them.
 
-    catalogue: Catalogue
+    Attributes:
+        event: as a user may see it.
+        list_presets, go_to_preset: they check the caller's role, and also reach a site's camera.
+            The first gives the id and the name of each preset.
+        to_problem: logs an unexpected error, and hides its text.
+    """
+
     documents: DocumentStore
     cipher: AddressCipher
     networks: NetworkGuard
     audit_log: AuditLog
-    translator: ProblemTranslator
     event: Callable[[Principal, str, str], Awaitable[Event]]
+    list_presets: Callable[[Caller, str], Awaitable[Sequence[tuple[str, str]]]]
+    go_to_preset: Callable[[Caller, str, str], Awaitable[object]]
+    to_problem: Callable[[Exception], Problem]
 
     async def change(
         self, user: Principal, rule: NotificationRule, given: ActionChanges, *, is_new_user: bool
@@ -140,14 +145,13 @@ class RuleActions:
 
     async def _check_turn(self, user: Principal, turn: PresetTurn) -> PresetTurn:
         """The turn with the id and the name that the camera has for its preset."""
-        presets = await self._operate(self._caller(user), "list_presets", id=turn.camera)
-        assert isinstance(presets, PresetList)
-        known = {e.name: e for e in presets.items} | {e.preset: e for e in presets.items}
+        presets = await self.list_presets(self._caller(user), turn.camera)
+        known = {name: (id_, name) for id_, name in presets} | {each[0]: each for each in presets}
         if (found := known.get(turn.preset)) is None:
             raise InvalidField(
                 "turn", f"camera {turn.camera} has no preset {turn.preset!r}: save one first"
             )
-        return PresetTurn(camera=turn.camera, preset=found.preset, name=found.name)
+        return PresetTurn(camera=turn.camera, preset=found[0], name=found[1])
 
     def receivers(
         self, user: Principal, rule: NotificationRule, notification: Notification
@@ -215,19 +219,14 @@ class RuleActions:
             # Noted first: a camera may also turn if its answer is lost.
             begun = _LastTurn(id=turn.camera, at_us=now_us(), event=notification.event)
             await self.documents.put(caller.tenant, begun)
-            await self._operate(caller, "go_to_preset", id=turn.camera, preset=turn.preset)
-        except Exception as error:  # noqa: BLE001 - the translator logs unexpected ones
-            return f"{_NOT_TURNED}{self.translator.problem(error)}"
+            await self.go_to_preset(caller, turn.camera, turn.preset)
+        except Exception as error:  # noqa: BLE001 - `to_problem` logs unexpected ones
+            return f"{_NOT_TURNED}{self.to_problem(error)}"
         caller.audit("rule_turned_camera", turn.camera, f"name={json.dumps(rule.name)}")
         return ""
 
     def _caller(self, user: Principal) -> Caller:
         return Caller(tenant=user.tenant, principal=user, audit_log=self.audit_log)
-
-    async def _operate(self, caller: Caller, name: str, **values: str) -> object:
-        """Call an operation as a request does, so that it also reaches the camera of a site."""
-        operation = self.catalogue[name]
-        return await operation.call(operation.authorise(caller, values), operation.takes(**values))
 
 
 def _context(tenant: str) -> str:

@@ -1,54 +1,50 @@
 """Refuses a condition that names something which does not exist, so that it could never fire."""
 
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
+from dataclasses import dataclass
 
+from kilocam.alerts.abilities import CameraAbility
 from kilocam.alerts.condition import Condition
-from kilocam.alerts.notifications import NotificationService
-from kilocam.alerts.notifications.rule_targets import RuleTargets
+from kilocam.alerts.notifications.rule_targets import RuleTargets, find_zone_obstacle
+from kilocam.alerts.notifications.service import NotificationService
 from kilocam.alerts.recognised_targets import RecognisedTargets, may_see_names
-from kilocam.core.types.api_model import Nothing
+from kilocam.core.languages import translate
+from kilocam.events import InvalidEventRequest
 from kilocam.events.kinds.model_states import VISION_MODEL
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import InvalidField, Principal, Role
 from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.plates.lists import PlateList
-from kilocam.fleet.rules import CameraRuleStore, CameraZone
-from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.regions.camera_abilities import AllAbilities
-from kilocam.sites.regions.zones import AllZones, check_zones_known
+from kilocam.fleet.rules import CameraZone
 
 _NOTHING = Condition()
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
 class ConditionTargets:
-    """For notification rules and saved searches alike."""
+    """For notification rules and saved searches alike. Its functions also ask the regions."""
 
-    def __init__(
-        self,
-        service: NotificationService,
-        camera_rules: CameraRuleStore,
-        cameras: CameraLookup,
-        regions: Regions,
-    ) -> None:
-        self._service = service
-        self._cameras = cameras
-        self._regions = regions
-        self._zones = AllZones(camera_rules, regions)
-        self._abilities = AllAbilities(service.abilities, regions)
+    service: NotificationService
+    load_zones: Callable[
+        [Caller, Collection[str]], Awaitable[tuple[Sequence[str], Sequence[CameraZone]]]
+    ]
+    load_drawn_rules: Callable[[Caller], Awaitable[Sequence[CameraZone]]]
+    load_abilities: Callable[[Caller], Awaitable[tuple[Sequence[CameraAbility], frozenset[str]]]]
+    has_vision_model: Callable[[Caller, Collection[str]], Awaitable[bool]]
 
     async def load(self, caller: Caller, conditions: Sequence[Condition] = ()) -> RuleTargets:
         """What exists; drawn rules and abilities are only read if a condition needs them."""
-        cameras, zones = await self._zones.load(caller)
-        searches = await self._service.searches.list_searches(caller.tenant)
+        cameras, zones = await self.load_zones(caller, ())
+        searches = await self.service.searches.list_searches(caller.tenant)
         conditions = [*conditions, *(each.condition for each in searches)]
         has_drawn = any(each.rules for each in conditions)
         needs_abilities = any(each.implied_classes for each in conditions)
-        abilities, unanswered = await self._abilities.load(caller) if needs_abilities else ((), ())
+        abilities, unanswered = await self.load_abilities(caller) if needs_abilities else ((), ())
         return RuleTargets(
-            cameras={id_: self._service.users.groups(caller.tenant, id_) for id_ in cameras},
+            cameras={id_: self.service.users.groups(caller.tenant, id_) for id_ in cameras},
             zones=zones,
             searches={each.name: each for each in searches},
-            drawn_rules=await self._zones.drawn_rules(caller) if has_drawn else (),
+            drawn_rules=await self.load_drawn_rules(caller) if has_drawn else (),
             abilities=abilities,
             unanswered_cameras=frozenset(unanswered),
         )
@@ -56,10 +52,10 @@ class ConditionTargets:
     async def watched_cameras(self, user: Principal, condition: Condition) -> list[str]:
         """The cameras of a user at which an event can fit: those that are set up for it."""
         needs_setup = condition.zones or condition.rules or condition.implied_classes
-        silent = await self._cameras.without_address(user.tenant)
+        silent = await self.service.cameras.without_address(user.tenant)
         if condition.cameras and not (condition.groups or needs_setup):
             return [each for each in condition.cameras if user.sees(each) and each not in silent]
-        caller = Caller(tenant=user.tenant, principal=user)
+        caller = Caller.of(user)
         targets = await self.load(caller, [condition])
         cameras = targets.cameras_of(condition, user) - silent
         for names, drawn in (
@@ -105,7 +101,7 @@ class ConditionTargets:
         return RecognisedTargets(
             abilities=targets.abilities,
             unanswered_cameras=targets.unanswered_cameras,
-            names=await self._service.known_names(user),
+            names=await self.service.cameras.known_names(Caller.of(user)),
         )
 
     async def check(self, caller: Caller, given: Condition, before: Condition = _NOTHING) -> None:
@@ -114,21 +110,35 @@ class ConditionTargets:
             caller.for_camera(camera)
         for field in ("classes", "excluded_classes", "with_classes"):
             added = [each for each in getattr(given, field) if each not in getattr(before, field)]
-            await self._cameras.check_labels(caller, field, added)
-        lists = await self._service.documents.list(caller.tenant, PlateList, given.plate_lists)
+            await self.service.cameras.check_labels(caller, field, added)
+        lists = await self.service.documents.list(caller.tenant, PlateList, given.plate_lists)
         for id_ in sorted({*given.plate_lists} - {each.id for each in lists}):
             raise InvalidField("plate_lists", f"no list of plates has the id {id_!r}: add it first")
         words = " ".join(given.words)
-        if words and not await self._service.searches.can_find(caller.tenant, words):
+        if words and not await self.service.searches.can_find(caller.tenant, words):
             raise InvalidField("words", "these are too common to be found: make them a phrase")
         if given.description not in ("", before.description):
             caller.need(Role.OPERATOR, "an alert with a description")
-            # `create_alert` shares this call; each region checks its pictures itself.
-            call = self._regions.calls["has_vision_model"]
-            if not any((await call.gather(caller, Nothing(), given.cameras)).values()):
+            if not await self.has_vision_model(caller, given.cameras):
                 raise InvalidField(
                     "description",
                     f'it needs a vision model: run "kilocam models add {VISION_MODEL}"',
+                )
+
+    async def check_zone_objects(self, caller: Caller, condition: Condition) -> None:
+        """Refuse the zones of a sentence if they are missing, or are for other objects."""
+        cameras = () if condition.groups else condition.cameras
+        _, zones = await self.load_zones(caller, cameras)
+        zones = [each for each in zones if not cameras or each.camera in cameras]
+        for name in condition.zones:
+            if find_zone_obstacle([name], zones, condition.wanted_classes):
+                _check_zones_known(caller)
+                raise InvalidEventRequest(
+                    translate(
+                        'The cameras of this alert have no zone "{zone}" for these objects. Draw '
+                        "it first.",
+                        zone=name,
+                    )
                 )
 
 
@@ -147,9 +157,16 @@ def _check_names(
     known = sorted({each.name for each in present})
     for name in names:
         if name not in known:
-            check_zones_known(caller)
+            _check_zones_known(caller)
             remedy = f"choose from {', '.join(known[:20])}" if known else "draw it first"
             noun = field.removesuffix("s")
             raise InvalidField(
                 field, f"the cameras of this alert have no {noun} {name!r}: {remedy}"
             )
+
+
+def _check_zones_known(caller: Caller) -> None:
+    """Raise 503 if a zone that was not found may belong to a silent region."""
+    if silent := sorted(caller.silent_regions):
+        detail = f"region {silent[0]} did not answer, so its zones are unknown: try again later"
+        raise Problem(503, "unavailable", detail, silent_regions=silent)

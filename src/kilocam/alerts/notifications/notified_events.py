@@ -1,0 +1,87 @@
+"""Reads the event, the picture and the path that a message shows."""
+
+from dataclasses import replace
+from typing import Protocol
+
+from kilocam.core.background import share_calls
+from kilocam.events import Event, EventQueries
+from kilocam.events.reports.story.facts import NO_PATH, ObjectPath, PathStore
+from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.fleet import Principal
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
+from kilocam.recording.playback import Playback
+
+_PICTURE_WIDTH = 1280
+
+
+class RegionEventSource(Protocol):
+    """Asks the region that keeps the events of a camera."""
+
+    async def event(self, caller: Caller, site: LinkedSite, id_: str) -> Event: ...  # noqa: D102
+
+    async def picture(self, caller: Caller, site: LinkedSite, camera: str, at_us: int) -> bytes: ...  # noqa: D102
+
+    async def path(self, caller: Caller, event: Event) -> ObjectPath: ...  # noqa: D102
+
+
+class NotifiedEvents:
+    """All results are as the user may see them, and none is stored.
+
+    Attributes:
+        event, picture, path: the messages that are sent at the same time share one reading.
+        regions: only asked for the camera of a region; set it if there can be one.
+    """
+
+    regions: RegionEventSource
+
+    def __init__(
+        self,
+        events: EventQueries,
+        playback: Playback,
+        cameras: CameraLookup,
+        paths: PathStore,
+        sites: SiteDirectory,
+    ) -> None:
+        self.events = events
+        self.cameras = cameras
+        self._playback = playback
+        self._paths = paths
+        self._sites = sites
+        self.event = share_calls(self._read_event)
+        self.picture = share_calls(self._read_picture)
+        self.path = share_calls(self._read_path)
+
+    async def own_event(self, caller: Caller, id_: str) -> Event:
+        """An event of this server."""
+        return await self.cameras.redact_event(caller, await self.events.event(caller.tenant, id_))
+
+    async def own_picture(self, caller: Caller, camera: str, at_us: int) -> bytes:
+        """The JPEG of a moment, from the footage of this server."""
+        key, view = await self.cameras.view(caller.for_camera(camera), camera)
+        taken = await self._playback.snapshot(key, at_us, max_width=_PICTURE_WIDTH, view=view)
+        caller.audit("get_snapshot", camera, repeats=True)
+        return taken.data
+
+    async def _read_event(self, user: Principal, camera: str, id_: str) -> Event:
+        """That of a region gets the names from this server's lists of plates."""
+        caller = Caller.of(user)
+        if site := await self._find_region(user, camera):
+            found = replace(await self.regions.event(caller, site, id_), camera=camera)
+            return await self.cameras.redact_event(caller, found)
+        return await self.own_event(caller, id_)
+
+    async def _read_picture(self, user: Principal, camera: str, at_us: int) -> bytes:
+        if site := await self._find_region(user, camera):
+            return await self.regions.picture(Caller.of(user), site, camera, at_us)
+        return await self.own_picture(Caller.of(user), camera, at_us)
+
+    async def _read_path(self, user: Principal, event: Event) -> ObjectPath:
+        if await self._find_region(user, event.camera):
+            return await self.regions.path(Caller.of(user), event)
+        found = await self._paths.load(user.tenant, {event.id: event.start_us}, user.sees)
+        return found.get(event.id, NO_PATH)
+
+    async def _find_region(self, user: Principal, camera: str) -> LinkedSite | None:
+        regions = [each for each in await self._sites.sites(user.tenant) if each.events == "stay"]
+        return next((e for e in regions if camera in e.cameras and user.sees(camera)), None)
