@@ -13,6 +13,7 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 
+from testlib.local_archive import open_local_archive
 from testlib.recorder_harness import (
     RecorderProcess,
     SimulatedCameras,
@@ -28,7 +29,6 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings
 from kilocam.media.codecs import PatternSpec
 from kilocam.recording.log import log_files
-from kilocam.run.installation.archives import open_local_archive
 from kilocam.run.installation.installation import Installation
 
 SETTLE_S = 3.0

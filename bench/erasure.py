@@ -21,6 +21,7 @@ from typing import Any
 
 from testlib.cluster import running_cluster
 from testlib.event_probes import databases
+from testlib.local_archive import open_local_archive
 from testlib.marked_footage import MarkedFootage, packets_in, read_files, read_objects
 from testlib.process_tree import process_family, signal_processes
 from testlib.recorder_harness import wait_until
@@ -40,7 +41,6 @@ from kilocam.recording.log import Archive, Damage, log_files, verify_files
 from kilocam.recording.object_store import Bucket, StoredFootage, StoreVerifier
 from kilocam.recording.types.erasures import Erasure
 from kilocam.recording.types.sub_streams import sub_stream_key
-from kilocam.run.installation.archives import open_local_archive
 from kilocam.run.installation.installation import Installation
 
 S = 1_000_000

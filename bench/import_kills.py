@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Any
 
 import httpx
+from testlib.local_archive import open_local_archive
 from testlib.process_tree import process_family, signal_processes
 from testlib.recorder_harness import EVER, wait_until
 from testlib.report import Check, at_least, at_most, parse_options, print_checks
@@ -32,7 +33,6 @@ from kilocam.core.settings import load_settings
 from kilocam.recording.log import Damage, verify_files
 from kilocam.recording.log.file_names import log_files
 from kilocam.recording.log.late_writer import unfinished_files
-from kilocam.run.installation.archives import open_local_archive
 from kilocam.run.installation.installation import Installation
 
 START = "2021-03-04T23:30:00Z"

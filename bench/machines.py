@@ -18,6 +18,7 @@ from dataclasses import dataclass
 
 import numpy as np
 from testlib.cluster import Cameras, Cluster, Machine, running_cluster
+from testlib.local_archive import open_local_archive
 from testlib.machine_footage import FootageResult, compare_footage
 from testlib.machine_manual import follow_manual
 from testlib.machine_trouble import cause_trouble
@@ -25,7 +26,7 @@ from testlib.recorder_harness import wait_until
 from testlib.report import Check, at_least, at_most, parse_options, print_result
 
 from kilocam.core import now_us
-from kilocam.run.installation.archives import open_archive, open_local_archive
+from kilocam.run.installation.archives import open_archive
 
 _MOST_MOVED = 0.25 * 1.1
 

@@ -14,6 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from bench.machines import footage_checks, footage_figures
 from testlib.cluster import Cameras, Cluster, Machine, running_cluster
+from testlib.local_archive import open_local_archive
 from testlib.machine_footage import compare_footage
 from testlib.recorder_harness import wait_until
 from testlib.report import Check, at_least, at_most, parse_options, print_result
@@ -23,7 +24,7 @@ from testlib.s3_proxy import Answer, Request, S3Proxy, s3_proxy
 from kilocam.cli.doctor_store import examine_store
 from kilocam.core import now_us
 from kilocam.recording.log import Archive
-from kilocam.run.installation.archives import open_archive, open_local_archive
+from kilocam.run.installation.archives import open_archive
 
 
 def kilocam(machine: Machine, *words: str) -> "subprocess.CompletedProcess[str]":

@@ -47,7 +47,7 @@ async def analyst_enrichments(
         states=DetectionStateStore(),
         labels=lambda _: None,
         keyring=Keyring([]),
-        corrections=CorrectionCache(database, clock).of_camera,
+        corrections=CorrectionCache(database, clock),
     )
     async with enrichment_runner(parts) as runner:
         storage.on_saved = runner.add_objects

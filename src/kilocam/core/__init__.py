@@ -3,12 +3,11 @@
 Code that only one package needs belongs there. Start reading at `types/footage.py`.
 """
 
-from kilocam.core.circuit_breaker import CircuitBreaker
 from kilocam.core.clock import Clock, SystemClock, now_us
 from kilocam.core.confidence_interval import wilson_interval
 from kilocam.core.errors import ConfigError, KilocamError
 from kilocam.core.ids import CameraKey, check_id, make_timed_id, parse_timed_id
-from kilocam.core.retry import RetryDelay
+from kilocam.core.retry import CircuitBreaker, RetryDelay
 from kilocam.core.spans import merge_spans
 from kilocam.core.types.camera_url import (
     AMBIGUOUS_URL_HINT,

@@ -1,12 +1,13 @@
 """Which models there are, over HTTP."""
 
+import json
 from dataclasses import replace
 
 import pytest
 from tests.integration.api.conftest import GatewayFixture
 
 from kilocam.analysis import CanaryCounts, CanaryTrial, CanaryVerdict, ModelManifest
-from kilocam.analysis.analyst.model_status_file import model_list, write_model_status
+from kilocam.analysis.analyst.model_status_file import model_list
 from kilocam.analysis.canary.verdict import DetectorAgreement
 from kilocam.api.endpoints.system.models import ModelEndpoints
 
@@ -44,7 +45,7 @@ async def test_models_have_the_result_of_the_canary(gateway: GatewayFixture) -> 
         likeness=glass,
         problem="",
     )
-    write_model_status(gateway.folder / "models.json", shown)
+    (gateway.folder / "models.json").write_text(json.dumps(shown))
     async with gateway.signed_in() as viewer:
         answer = (await viewer.get("/v1/models")).raise_for_status().json()
 
@@ -88,5 +89,5 @@ async def test_problem_of_similarity_search_is_separate(gateway: GatewayFixture)
 
     models = ModelEndpoints(read)
     assert await models.likeness_problem() == ""
-    write_model_status(file, shown)
+    file.write_text(json.dumps(shown))
     assert await models.likeness_problem() == "model glass: it is broken"

@@ -6,6 +6,7 @@ not start, SSDLite takes its place; both changes need no restart.
 """
 
 import asyncio
+import json
 import logging
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -35,7 +36,7 @@ from kilocam.analysis import (
     load_model,
     worker_command,
 )
-from kilocam.analysis.analyst.model_status_file import model_list, write_model_status
+from kilocam.analysis.analyst.model_status_file import model_list
 from kilocam.analysis.detection.default_detector import (
     fallback_notice,
     missing_reason,
@@ -51,6 +52,7 @@ from kilocam.analysis.workers.worker_pool import WorkerPool
 from kilocam.core import Clock
 from kilocam.core.bus import Bus, BusError
 from kilocam.core.failures import task_failure
+from kilocam.core.files import write_atomic
 from kilocam.core.settings import AnalysisSettings
 from kilocam.core.types.accelerators import with_accelerator
 
@@ -168,11 +170,6 @@ class DetectorSelection:
             options=CanaryOptions(camera_share=self._settings.canary_share),
             on_decision=self._apply_verdict,
         )
-
-    @property
-    def is_comparing(self) -> bool:
-        """Whether `follow` has begun a trial."""
-        return self.canary is not None
 
     def looked(self, summary: AnalysisSummary) -> None:
         """Pass an analysed window to the canary."""
@@ -366,7 +363,9 @@ class DetectorSelection:
         )
         failure = task_failure("writing the status of models", "disks")
         try:
-            await asyncio.to_thread(write_model_status, self._status_file, status)
+            await asyncio.to_thread(
+                write_atomic, self._status_file, json.dumps(status), durable=False
+            )
         except OSError as error:
             _log.warning("the model status cannot be written: %s", error)
             failure.report(str(error))

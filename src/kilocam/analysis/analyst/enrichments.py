@@ -5,26 +5,28 @@ for them.
 """
 
 import logging
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass, replace
 from functools import partial
 from importlib.metadata import entry_points
+from pathlib import Path
 from typing import Any
 
 from kilocam.analysis import (
     PIPELINE_VERSION,
+    ModelError,
     PieceSource,
     PoolOptions,
     WorkerPool,
+    load_manifest,
     models_directory,
 )
+from kilocam.analysis.analyst.corrections import CorrectionCache
 from kilocam.analysis.analyst.enrichment_switches import EnrichmentSwitches
 from kilocam.analysis.analyst.faces import face_enrichment
 from kilocam.analysis.analyst.parcels import parcel_enrichment
 from kilocam.analysis.analyst.sounds import sound_enrichment
-from kilocam.analysis.analyst.states import state_enrichment
-from kilocam.analysis.detection.corrections import CameraCorrections
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.enrichments.audio.service import AudioService
 from kilocam.analysis.enrichments.captions.service import CaptionOptions, CaptionService
@@ -35,6 +37,7 @@ from kilocam.analysis.enrichments.ocr.service import OcrService
 from kilocam.analysis.enrichments.plates.service import PlateService
 from kilocam.analysis.enrichments.plugin import ENTRY_POINT_GROUP
 from kilocam.analysis.enrichments.runner import EnrichmentRunner
+from kilocam.analysis.enrichments.states.service import StateService
 from kilocam.analysis.enrichments.strong_look.service import ObjectStorage, StrongLookService
 from kilocam.analysis.enrichments.tags.service import TagService
 from kilocam.analysis.enrichments.worker import enrichment_command
@@ -50,16 +53,16 @@ from kilocam.core.database import TenantDatabase
 from kilocam.core.llm import llm_endpoint
 from kilocam.core.llm.client import LanguageModel
 from kilocam.core.settings import Settings
-from kilocam.core.types.camera_rules import ParcelArea
 from kilocam.events import EnrichmentStore, SimilarityIndex, WindowWriter
 from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
-from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.store.past_enrichments import PastAudioStore
+from kilocam.events.visual_search.states.encrypted_examples import EncryptedStateBoxStore
+from kilocam.events.visual_search.states.period_store import StatePeriodStore
 from kilocam.fleet import Keyring, load_camera_rules
 
 _log = logging.getLogger(__name__)
 
-AUDIO = "audio"
+AUDIO, STATES = "audio", "states"
 _POOL = PoolOptions(workers=1, idle_s=600.0, start_s=300.0, task_s=120.0)
 """Long timeouts, because these workers get only a tenth of a core while detection is busy."""
 _PLUGIN_POOL = replace(_POOL, start_s=120.0, task_s=60.0, max_rss_bytes=3 * 1024**3)
@@ -83,9 +86,7 @@ class EnrichmentParts:
     objects: ObjectStorage
     states: DetectionStateStore
     labels: Callable[[CameraKey], frozenset[str] | None]
-    corrections: Callable[[CameraKey], Awaitable[CameraCorrections]]
-    parcel_areas: Callable[[CameraKey], Sequence[ParcelArea]] = lambda _: ()
-    state_boxes: Callable[[CameraKey], Sequence[StateBox]] = lambda _: ()
+    corrections: CorrectionCache
     recording_gaps: Callable[[CameraKey, int, int], Sequence[Gap]] = lambda *_: ()
     erased: ErasedTimes = lambda *_: ()
     turns: WorkerTurns | None = None
@@ -98,10 +99,27 @@ async def enrichment_runner(parts: EnrichmentParts) -> AsyncIterator[EnrichmentR
     async with AsyncExitStack() as stack:
         embeddings = list(_embeddings(parts))
         declared = [*_text(parts), _audio(parts), *embeddings, _strong_look(parts, embeddings)]
-        declared.append(_sounds(parts))
-        declared.append(_faces(parts))
+        footage, database, clock, rules = (
+            parts.footage,
+            parts.database,
+            parts.clock,
+            parts.corrections,
+        )
         describer = _description_pool(embeddings, stack)
-        declared += [_parcels(parts, describer), _states(parts, describer)]
+        stored_sounds = _pool("stored_sounds", options=_STORED_POOL)
+        declared += [
+            sound_enrichment(parts.sound, database, clock, _pool("sounds"), stored_sounds),
+            face_enrichment(footage, database, parts.keyring, clock, _pool("faces")),
+            parcel_enrichment(
+                footage,
+                database,
+                clock,
+                describer,
+                areas_of=rules.parcel_areas,
+                corrections_of=rules.of_camera,
+            ),
+            _states(parts, describer),
+        ]
         declared += (_plugin(parts, name) for name in entry_points(group=ENTRY_POINT_GROUP).names)
         if parts.settings.llm.describes:
             declared.append(await _captions(parts, stack))
@@ -185,16 +203,6 @@ def _audio(parts: EnrichmentParts) -> Enrichment:
     )
 
 
-def _sounds(parts: EnrichmentParts) -> Enrichment:
-    stored_pool = _pool("stored_sounds", options=_STORED_POOL)
-    return sound_enrichment(parts.sound, parts.database, parts.clock, _pool("sounds"), stored_pool)
-
-
-def _faces(parts: EnrichmentParts) -> Enrichment:
-    pool = _pool("faces")
-    return face_enrichment(parts.footage, parts.database, parts.keyring, parts.clock, pool)
-
-
 def _description_pool(embeddings: list[Enrichment], stack: AsyncExitStack) -> WorkerPool[Any, Any]:
     """The worker that holds SigLIP2: that of search, unless search has another model or none."""
     for each in embeddings:
@@ -203,28 +211,38 @@ def _description_pool(embeddings: list[Enrichment], stack: AsyncExitStack) -> Wo
     return stack.push_async_exit(_pool("embed", DESCRIPTION_MODEL))
 
 
-def _parcels(parts: EnrichmentParts, embedder: WorkerPool[Any, Any]) -> Enrichment:
-    return parcel_enrichment(
-        parts.footage,
-        parts.database,
-        parts.clock,
-        embedder,
-        areas_of=parts.parcel_areas,
-        corrections_of=parts.corrections,
-    )
-
-
 def _states(parts: EnrichmentParts, pool: WorkerPool[Any, Any]) -> Enrichment:
-    return state_enrichment(
+    service = StateService(
         parts.footage,
-        parts.database,
         parts.clock,
-        parts.switches.masks,
         pool,
-        keyring=parts.keyring,
-        boxes_of=parts.state_boxes,
-        gaps_of=parts.recording_gaps,
+        EncryptedStateBoxStore(parts.database, parts.keyring),
+        StatePeriodStore(parts.database),
+        parts.switches.masks,
+        partial(_find_state_model, models_directory()),
+        parts.corrections.state_boxes,
+        parts.recording_gaps,
     )
+    return Enrichment(
+        name=STATES,
+        title="states",
+        service=service,
+        share=lambda shares: shares.states,
+        overload_share=0.05,
+        advance_s=20.0,
+        models=lambda: [DESCRIPTION_MODEL],
+        workers=pool,
+        feed="boxes",
+    )
+
+
+def _find_state_model(models: Path) -> str:
+    if not is_installed(DESCRIPTION_MODEL, models):
+        return ""  # quicker than the error, which lists all models
+    try:
+        return load_manifest(DESCRIPTION_MODEL, models).reference
+    except ModelError:
+        return ""
 
 
 def _embeddings(parts: EnrichmentParts) -> Iterator[Enrichment]:
@@ -269,7 +287,7 @@ def _strong_look(parts: EnrichmentParts, embeddings: list[Enrichment]) -> Enrich
         states=parts.states,
         clock=parts.clock,
         labels=parts.labels,
-        corrections=parts.corrections,
+        corrections=parts.corrections.of_camera,
         is_installed=partial(is_installed, STRONG_MODEL, models),
         find_embedder=lambda: embedder if is_installed(DESCRIPTION_MODEL, models) else None,
     )

@@ -17,7 +17,7 @@ from kilocam.core.cache import Cache
 from kilocam.core.database import TenantDatabase
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.camera_rules import Redactions
-from kilocam.events.backfill.skipped_windows import load_objects
+from kilocam.events.backfill.skipped_windows import read_objects
 from kilocam.events.kinds.analysis_results import Contribution
 from kilocam.events.kinds.faces import FACE_MODEL
 from kilocam.events.store.faces import EventFaceStore
@@ -60,8 +60,7 @@ class StoredFaces(EventFaceStore):
 
     async def load_objects(self, key: CameraKey, from_us: int, to_us: int) -> list[Contribution]:
         """The stored detections of the windows in a range."""
-        async with self._database.for_tenant(key.tenant) as transaction:
-            return await load_objects(transaction, key, from_us, to_us)
+        return await read_objects(self._database, key, from_us, to_us)
 
 
 def face_enrichment(

@@ -1,17 +1,14 @@
-"""Writes the list of models and their state to a file in `DATA/run`.
+"""The list of models and their state, for a file in `DATA/run`.
 
 The analyst process writes it, and `GET /v1/models` returns its content. So the API need not import
 the models.
 """
 
-import json
 from collections.abc import Iterable
 from dataclasses import asdict
-from pathlib import Path
 
 from kilocam.analysis import OCR_MODEL, SPEECH_MODEL, CanaryTrial, CanaryVerdict, ModelManifest
 from kilocam.core import format_time
-from kilocam.core.files import write_atomic
 
 
 def model_list(
@@ -46,11 +43,6 @@ def model_list(
         "problem": problem,
         "likeness_problem": likeness_problem,
     }
-
-
-def write_model_status(file: Path, models: dict[str, object]) -> None:
-    """Replace the file (blocking)."""
-    write_atomic(file, json.dumps(models), durable=False)
 
 
 def _same(one: ModelManifest, other: ModelManifest | None) -> bool:

@@ -14,8 +14,7 @@ from kilocam.analysis.models.manifest import is_installed
 from kilocam.core import CameraKey, Clock
 from kilocam.core.database import TenantDatabase
 from kilocam.core.types.camera_rules import ParcelArea
-from kilocam.events.backfill.skipped_windows import load_objects
-from kilocam.events.kinds.analysis_results import Contribution
+from kilocam.events.backfill.skipped_windows import read_objects
 from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 from kilocam.events.store.lasting_events import ParcelStore
 from kilocam.fleet.rules import CameraRuleStore, load_camera_rules
@@ -37,10 +36,6 @@ def parcel_enrichment(
     models, rules = models_directory(), CameraRuleStore(database)
     decoder = WorkerPool[Any, Any](enrichment_command(models, "grey"), _DECODER)
 
-    async def stored_objects(key: CameraKey, from_us: int, to_us: int) -> Sequence[Contribution]:
-        async with database.for_tenant(key.tenant) as transaction:
-            return await load_objects(transaction, key, from_us, to_us)
-
     store = ParcelStore(database, load_camera_rules)
     service = ParcelService(
         footage=footage,
@@ -51,7 +46,7 @@ def parcel_enrichment(
         is_installed=partial(is_installed, DESCRIPTION_MODEL, models),
         masks_of=lambda key: rules.masks(*key),
         corrections_of=corrections_of,
-        load_objects=stored_objects,
+        load_objects=partial(read_objects, database),
         sink=store,
     )
     # An area also applies to imported footage from before it was drawn. The worker names a missing

@@ -73,7 +73,7 @@ def sound_enrichment(
     database: TenantDatabase,
     clock: Clock,
     pool: WorkerPool[AudioTask, AudioOutcome],
-    stored_pool: WorkerPool[AudioTask, AudioOutcome] | None = None,
+    stored_pool: WorkerPool[AudioTask, AudioOutcome],
 ) -> Enrichment:
     """It runs for each camera with audio, also if its speech is not transcribed.
 
@@ -93,7 +93,7 @@ def sound_enrichment(
         workers=pool,
         feed="audio",
         stored_service=AudioService(
-            footage, clock, stored_pool or pool, past, find_model=service.find_model
+            footage, clock, stored_pool, past, find_model=service.find_model
         ),
         stored_workers=stored_pool,
     )

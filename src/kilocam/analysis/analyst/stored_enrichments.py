@@ -28,7 +28,7 @@ from kilocam.core import CameraKey, Span, merge_spans
 from kilocam.core.background import cancel_tasks
 from kilocam.core.database import TenantDatabase
 from kilocam.core.units import MINUTE_US
-from kilocam.events.backfill.skipped_windows import load_objects
+from kilocam.events.backfill.skipped_windows import read_objects
 from kilocam.events.kinds.stored_analysis import StoredAnalysis
 from kilocam.events.store.past_enrichments import PastEnrichmentStore
 from kilocam.fleet.watched_cameras import load_enrichment_switches
@@ -84,8 +84,7 @@ class StoredEnrichments:
         if summaries:
             at_us = summaries[0].window.start_us
             await self._corrections.of_camera(key)
-            async with self._database.for_tenant(key.tenant) as transaction:
-                objects = await load_objects(transaction, key, at_us - LOST_STILL_US, at_us)
+            objects = await read_objects(self._database, key, at_us - LOST_STILL_US, at_us)
             texts = await self._store.load_texts(key, at_us - MAX_AGE_US, at_us, MAX_TEXTS)
             past = PastWindows(
                 key=key, summaries=summaries, labels=labels, objects=objects, texts=texts

@@ -8,8 +8,9 @@ import asyncio
 import logging
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
+from dataclasses import replace
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 from kilocam.analysis import (
     EmbeddingOutcome,
@@ -157,20 +158,9 @@ class EmbeddingWorkers:
         Raises:
             EventsUnavailable: The model or its worker does not work.
         """
-        key, at_us = CameraKey(tenant, event.camera), event.best_us
-        try:
-            footage = await read_footage(self._footage, key, at_us, at_us + PICTURE_US, TIMEOUT_S)
-            if not footage:
-                return None
-            task = ObjectEmbeddingTask(key=key, at_us=at_us, box=event.box, footage=footage)
-            return await self._do(_OBJECT, model, task)
-        except FootageError:
-            return None
-        except (ModelError, WorkerStartError) as error:
-            raise EventsUnavailable(_describe_failure(model, error)) from None
-        except WorkerError as error:  # this picture crashes the decoder; others may not
-            _log.warning("embedding failed, the picture is skipped: %s", error)
-            return None
+        key = CameraKey(tenant, event.camera)
+        task = ObjectEmbeddingTask(key=key, at_us=event.best_us, box=event.box, footage=())
+        return cast("EmbeddingOutcome | None", await self._do_on_footage(model, task, "embedding"))
 
     def state_model(self) -> str:
         """Reference of the model that embeds state boxes; empty if it is not installed."""
@@ -187,20 +177,24 @@ class EmbeddingWorkers:
             raise EventsUnavailable(
                 f"states need a model: add it with `kilocam models add {DESCRIPTION_MODEL}`"
             )
+        task = BoxViewTask(key=key, at_us=at_us, box=box, footage=())
+        return cast("BoxView | None", await self._do_on_footage(model, task, "reading a state box"))
+
+    async def _do_on_footage(
+        self, model: str, task: BoxViewTask | ObjectEmbeddingTask, work: str
+    ) -> object:
+        """Give a task its footage, and run it; None if the picture cannot be read."""
+        times = task.at_us, task.at_us + PICTURE_US
         try:
-            footage = await read_footage(self._footage, key, at_us, at_us + PICTURE_US, TIMEOUT_S)
-            if not footage:
-                return None
-            task = BoxViewTask(key=key, at_us=at_us, box=box, footage=footage)
-            view: BoxView = await self._pool(_OBJECT, model).do(task)
+            if footage := await read_footage(self._footage, task.key, *times, TIMEOUT_S):
+                return await self._pool(_OBJECT, model).do(replace(task, footage=footage))
         except FootageError:
-            return None
+            pass
         except (ModelError, WorkerStartError) as error:
             raise EventsUnavailable(_describe_failure(model, error)) from None
-        except WorkerError as error:
-            _log.warning("reading a state box failed, the picture is skipped: %s", error)
-            return None
-        return view
+        except WorkerError as error:  # this picture crashes the decoder; others may not
+            _log.warning("%s failed, the picture is skipped: %s", work, error)
+        return None
 
     async def embed_jpeg(self, model: str, jpeg: bytes) -> Sequence[float]:
         """Embed a picture that Kilocam has stored; raises `EventsUnavailable`."""

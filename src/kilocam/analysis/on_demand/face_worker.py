@@ -31,7 +31,7 @@ from kilocam.core.languages import translatable, translate
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.units import SECOND_US
 from kilocam.events import Event, EventsUnavailable
-from kilocam.events.backfill.skipped_windows import load_objects
+from kilocam.events.backfill.skipped_windows import read_objects
 from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 from kilocam.events.kinds.faces import (
     FACE_MODEL,
@@ -125,8 +125,7 @@ class FaceWorker:
     async def _load_objects(self, key: CameraKey, event: Event) -> list[Contribution]:
         from_us = max(event.start_us, event.best_us - _REACH_US) - STILL_US
         to_us = min(event.end_us, event.best_us + _REACH_US) + FOLLOWING_US
-        async with self._database.for_tenant(key.tenant) as transaction:
-            return await load_objects(transaction, key, from_us, to_us)
+        return await read_objects(self._database, key, from_us, to_us)
 
     async def _do(self, task: FaceTask | FacePhotoTask) -> FaceOutcome:
         if not self.is_installed():

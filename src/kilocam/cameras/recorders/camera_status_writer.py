@@ -16,7 +16,7 @@ from kilocam.cameras.ingest import CameraStatus
 from kilocam.cameras.recorders.recorded_cameras import RecordedCameras, SubStreamStatus
 from kilocam.core import CameraKey, SystemClock
 from kilocam.core.failures import task_failure
-from kilocam.core.status_file import StatusFile
+from kilocam.core.files import StatusFile
 
 _WRITE_EVERY_S = 2.0
 _log = logging.getLogger(__name__)

@@ -18,17 +18,16 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
-from typing import Protocol
 
 from kilocam.cameras.recorders.window_selector import SILENT_US, WindowSelector
 from kilocam.core import CameraKey, GopRef, GopRefs, now_us
 from kilocam.core.bus import Bus, BusError, BusUnavailable
 from kilocam.core.failures import task_failure
+from kilocam.core.files import StatusFile
 from kilocam.core.ids import PARTITIONS
-from kilocam.core.status_file import StatusFile
 from kilocam.core.tracing import begin_window_trace, is_tracing
 from kilocam.core.units import HOUR_US
-from kilocam.recording.log import NO_KEYS, LogPosition, LogStatus, RecordCipher, replay
+from kilocam.recording.log import NO_KEYS, LogPosition, LogWriter, RecordCipher, replay
 
 _log = logging.getLogger(__name__)
 
@@ -58,22 +57,6 @@ _RETRY_DISKS_S = 30.0
 _CACHED_SUBJECTS = 16_384
 
 _BySubject = Mapping[str, tuple[GopRef, ...]]
-
-
-class RecorderLog(Protocol):
-    """The methods of `LogWriter` that the publisher uses."""
-
-    def status(self) -> LogStatus:
-        """The position up to which footage was accepted."""
-        ...
-
-    def is_readable(self, position: LogPosition) -> bool:
-        """Whether the footage up to a position is written."""
-        ...
-
-    def flush(self, timeout_s: float = ...) -> bool:
-        """Wait until all accepted footage can be read; returns False after a timeout."""
-        ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -158,7 +141,7 @@ class WindowPublisher:
             self._collected.append((each, position))
         self._waiting.set()
 
-    async def run(self, log: RecorderLog) -> None:
+    async def run(self, log: LogWriter) -> None:
         """Publish windows, update the watermark, and catch up when behind, until cancelled."""
         self._start_collecting(log)
         self._mark = self._saved = await asyncio.to_thread(self._load)
@@ -166,7 +149,7 @@ class WindowPublisher:
             tasks.create_task(self._publish_on(log))
             tasks.create_task(self._settle_on(log))
 
-    def _start_collecting(self, log: RecorderLog) -> None:
+    def _start_collecting(self, log: LogWriter) -> None:
         self._is_collecting, self._missing_upto = True, log.status().accepted
 
     def _fall_behind(self, why: object) -> None:
@@ -175,7 +158,7 @@ class WindowPublisher:
         self._is_collecting = False
         self._collected.clear()
 
-    async def _publish_on(self, log: RecorderLog) -> None:
+    async def _publish_on(self, log: LogWriter) -> None:
         """One round follows the other, so a slow queue gets fewer and larger messages."""
         clock = asyncio.get_running_loop().time
         started_s = clock()
@@ -193,7 +176,7 @@ class WindowPublisher:
                 self._waiting.set()
             await asyncio.sleep(started_s + pauses * pause_s - clock())
 
-    async def _publish_collected(self, log: RecorderLog) -> float:
+    async def _publish_collected(self, log: LogWriter) -> float:
         """Send a message for each tenant and partition; returns the number of pauses for them."""
         batch, self._collected = self._collected[:_BATCH], self._collected[_BATCH:]
         # Several windows may have one position, so a part of them does not move the watermark.
@@ -238,7 +221,7 @@ class WindowPublisher:
         finally:
             self._is_repeating = False
 
-    async def _settle_on(self, log: RecorderLog) -> None:
+    async def _settle_on(self, log: LogWriter) -> None:
         while True:
             try:
                 await self._catch_up(log)
@@ -252,7 +235,7 @@ class WindowPublisher:
             await self._save()
             await asyncio.sleep(_SETTLE_S)
 
-    async def _catch_up(self, log: RecorderLog) -> None:
+    async def _catch_up(self, log: LogWriter) -> None:
         if not self._is_collecting and not self._is_repeating:
             self._start_collecting(log)
         if self._missing_upto is not None:
@@ -263,7 +246,7 @@ class WindowPublisher:
             self._retry_disks_s = time.monotonic() + _RETRY_DISKS_S
             await self._retry_disks(log, self._unread)
 
-    async def _retry_disks(self, log: RecorderLog, unread: _UnreadWindows) -> None:
+    async def _retry_disks(self, log: LogWriter, unread: _UnreadWindows) -> None:
         """Publish the windows again once one of the disks can be read, unless they are too old."""
         oldest = now_us() - MAX_WINDOW_AGE_US
         if unread.upto < oldest:
@@ -276,7 +259,7 @@ class WindowPublisher:
             await self._replay(log, unread.after, unread.upto, is_retry=True)
 
     async def _replay(
-        self, log: RecorderLog, after: int, upto: int, *, is_retry: bool = False
+        self, log: LogWriter, after: int, upto: int, *, is_retry: bool = False
     ) -> None:
         """Publish the windows between two sequence numbers.
 

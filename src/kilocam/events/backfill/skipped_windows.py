@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from kilocam.core import CameraKey, Window
-from kilocam.core.database import Row, Transaction
+from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.events.columns import load_event_queries
 from kilocam.events.kinds.analysis_results import (
@@ -40,6 +40,14 @@ async def load_objects(
     """The stored detections in order of time."""
     rows = await transaction.fetch(_SQL["stored_objects"], *key, from_us, to_us)
     return [contribution_from_row(row) for row in rows]
+
+
+async def read_objects(
+    database: TenantDatabase, key: CameraKey, from_us: int, to_us: int
+) -> list[Contribution]:
+    """`load_objects` in a transaction of its own."""
+    async with database.for_tenant(key.tenant) as transaction:
+        return await load_objects(transaction, key, from_us, to_us)
 
 
 async def save_late_results(

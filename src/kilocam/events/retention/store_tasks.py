@@ -9,8 +9,8 @@ from functools import partial
 from kilocam.core import RetryDelay, now_us
 from kilocam.core.background import start_in_thread
 from kilocam.core.database import SYSTEM
+from kilocam.core.files import StatusFile
 from kilocam.core.retry import backoff
-from kilocam.core.status_file import StatusFile
 from kilocam.events.retention.erasure_copy import ErasureStatusFile
 from kilocam.events.retention.storage_reports import FootageAge
 from kilocam.events.retention.store_reports import StoreReport

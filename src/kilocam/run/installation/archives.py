@@ -99,17 +99,6 @@ def recorder_followers(installation: Installation) -> Callable[[], dict[str, Fol
     return lambda: {path.stem: each.follow for path, each in clients.items() if path.exists()}
 
 
-def open_local_archive(installation: Installation) -> Archive:
-    """The footage on the disks of this machine."""
-    live = UnsealedFileClient(recorder_sockets(installation))
-    return Archive(
-        installation.footage,
-        live,
-        cipher=installation.record_cipher,
-        erasures=installation.erasures,
-    )
-
-
 def is_plain(installation: Installation) -> bool:
     """Whether the storage paths and the sockets of the recorders are enough to read all footage.
 

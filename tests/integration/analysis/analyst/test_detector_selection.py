@@ -203,7 +203,7 @@ async def test_bad_canary_is_rolled_back_while_the_detector_runs(
 
     async with _started(server, tmp_path, canary="bad-eye@2", canary_share=1) as again:
         again.models.follow(RecordedFootage(street))
-        assert not again.models.is_comparing  # the trial is decided
+        assert again.models.canary is None  # the trial is decided
         again.status_file.unlink()
         async with _running(again):
             await _until(again.status_file.exists)
@@ -272,7 +272,7 @@ async def test_invalid_canary_is_reported_and_the_detector_runs(
     async with _started(server, tmp_path, canary=canary) as stage:
         assert stage.pool is not None
         stage.models.follow(RecordedFootage(street))
-        assert not stage.models.is_comparing
+        assert stage.models.canary is None
         assert problem in stage.models.problem
         assert await _people(stage.pool, street) >= 5
 

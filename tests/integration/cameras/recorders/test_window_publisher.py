@@ -10,7 +10,7 @@ from testlib.nats import Server
 from tests.fakes.pieces import GATE, piece, session
 
 from kilocam.cameras.recorders import window_publisher
-from kilocam.cameras.recorders.window_publisher import RecorderLog, WindowPublisher, gops_message_id
+from kilocam.cameras.recorders.window_publisher import WindowPublisher, gops_message_id
 from kilocam.core import CameraKey, GopRef, GopRefs, now_us
 from kilocam.core.bus import WINDOWS_STREAM, Bus
 from kilocam.recording.log import Archive, LogPosition, LogStatus, LogWriter, log_files
@@ -50,7 +50,7 @@ class Recording:
         self.windows.append(self.at)
 
     @asynccontextmanager
-    async def fed(self, log: RecorderLog | None = None) -> AsyncIterator[asyncio.Task[None]]:
+    async def fed(self, log: LogWriter | None = None) -> AsyncIterator[asyncio.Task[None]]:
         """Run the publisher during a `with` block."""
         running = asyncio.create_task(self.feed.run(log or self.writer))
         try:

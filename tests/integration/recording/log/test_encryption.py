@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 from testlib.clock import FakeClock
+from testlib.local_archive import open_local_archive
 from tests.fakes.footage_keys import record_cipher
 from tests.fakes.pieces import GATE, START_US, piece, session
 from tests.integration.recording.log.conftest import OpenLog
@@ -34,7 +35,6 @@ from kilocam.recording.log import (
 from kilocam.recording.log.disk import Disk
 from kilocam.recording.log.file_names import parse_name
 from kilocam.recording.log.maintain.compaction import remove_cameras
-from kilocam.run.installation.archives import open_local_archive
 from kilocam.run.installation.installation import Installation
 
 DOOR = CameraKey("acme", "door")

@@ -5,9 +5,9 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Protocol
+from typing import Any
 
-from kilocam.analysis import AnalysisService
+from kilocam.analysis import AnalysisService, WorkerPool
 from kilocam.analysis.scheduling.learned_thresholds import (
     own_thresholds,
     save_thresholds,
@@ -19,15 +19,6 @@ from kilocam.run.supervisor.status import read_readiness
 
 _EVERY_S = 2.0
 _SAVE_THRESHOLDS_S = 60.0
-
-
-class BusyWorkers(Protocol):
-    """A pool of workers."""
-
-    @property
-    def busy_s(self) -> float:
-        """The time that its workers have spent on tasks."""
-        ...
 
 
 async def follow_shares(
@@ -45,7 +36,9 @@ async def follow_shares(
             running = max(1, sum(name.startswith("analyst-") for name in names))
 
 
-async def report_load(child: RoleProcess, pools: Sequence[tuple[BusyWorkers, int]]) -> None:
+async def report_load(
+    child: RoleProcess, pools: Sequence[tuple[WorkerPool[Any, Any], int]]
+) -> None:
     """Report the load of the fullest pool, until cancelled; each comes with its workers.
 
     A service beside detection has one worker, so only a further analyst gives it a further core.

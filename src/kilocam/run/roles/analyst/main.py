@@ -35,13 +35,11 @@ from kilocam.analysis.analyst.camera_settings import CameraAnalysisSettings
 from kilocam.analysis.analyst.corrections import CorrectingWorkers, CorrectionCache
 from kilocam.analysis.analyst.detector_selection import DetectorSelection
 from kilocam.analysis.analyst.enrichment_switches import EnrichmentSwitches
-from kilocam.analysis.analyst.enrichments import EnrichmentParts, enrichment_runner
+from kilocam.analysis.analyst.enrichments import STATES, EnrichmentParts, enrichment_runner
 from kilocam.analysis.analyst.imports import ImportAnalysis, ImportAnalysisPool
-from kilocam.analysis.analyst.live_results import LiveResultStorage
-from kilocam.analysis.analyst.picture_health import picture_health_service
+from kilocam.analysis.analyst.live_results import LiveResultStorage, picture_health_service
 from kilocam.analysis.analyst.skipped_windows import SkippedWindowAnalysis
 from kilocam.analysis.analyst.state_history import StateHistory
-from kilocam.analysis.analyst.states import STATES
 from kilocam.analysis.analyst.stored_enrichments import StoredEnrichments
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.enrichments.runner import EnrichmentRunner
@@ -57,6 +55,7 @@ from kilocam.cameras.types.device_reports import DeviceReport, DeviceReports
 from kilocam.core import CameraKey, SystemClock
 from kilocam.core.bus import Bus, BusError, LeaseSet
 from kilocam.core.database import DatabaseError, PoolLimits, TenantDatabase
+from kilocam.core.files import read_text_or_empty
 from kilocam.core.machine.limits import CoreShares
 from kilocam.core.machine.system_calls import create_memory_file
 from kilocam.core.operations import OperationKind, OperationStore, OperationWorker
@@ -71,14 +70,16 @@ from kilocam.recording.log import Archive
 from kilocam.run.installation.archives import is_plain, open_archive, recorder_sockets
 from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.message_schemas import create_bus
-from kilocam.run.roles.analyst.enrichment_metrics import show_enrichment_metrics
 from kilocam.run.roles.analyst.machine_share import (
-    BusyWorkers,
     follow_shares,
     report_load,
     save_thresholds_regularly,
 )
-from kilocam.run.roles.analyst.metrics import show_analysis_metrics, show_model_metrics
+from kilocam.run.roles.analyst.metrics import (
+    show_analysis_metrics,
+    show_enrichment_metrics,
+    show_model_metrics,
+)
 from kilocam.run.roles.analyst.worker import analysis_worker_command, installation_worker_command
 from kilocam.run.supervisor.role_process import RoleProcess, freeze_garbage_collector
 
@@ -111,7 +112,7 @@ class _AnalystProcess:
         self._settings = installation.settings
         self._limits = installation.limits
         self._workers = self._limits.workers_of(installation.analyst_names.index(child.name))
-        self._side_pools: list[BusyWorkers] = []
+        self._side_pools: list[AnalysisPool] = []
         """Those of the services beside detection."""
         self._clock = SystemClock()
         self._bus = create_bus(child)
@@ -137,15 +138,14 @@ class _AnalystProcess:
     async def run(self) -> None:
         child, database, models = self._child, self._database, self._models
         lease_file = self._installation.data.lease(child.name)
-        predecessor = await asyncio.to_thread(_previous_lease_holder, lease_file)
+        # The previous process of this name has ended, so its leases can be taken over.
+        predecessor = await asyncio.to_thread(read_text_or_empty, lease_file)
         leases = self._bus.leases(
             LEASE_GROUP, holder=child.name, predecessor=predecessor, weight=self._workers
         )
         async with database, self._bus, AsyncExitStack() as stack:
             await _wait_for_database(child, WindowWriter(database, PIPELINE_VERSION))
-            if (
-                self._installation.is_shared
-            ):  # before the workers, whose detector it may have to add
+            if self._installation.is_shared:  # before the workers: it may add their detector
                 machine, documents = self._installation.machine_name, DocumentStore(database)
                 await stack.enter_async_context(manage_models(self._bus, machine, documents))
             workers = self._workers + self._limits.spare_workers
@@ -206,9 +206,7 @@ class _AnalystProcess:
             states=self._states,
             labels=by_camera.labels_of,
             keyring=self._installation.keyring,
-            parcel_areas=self._corrections.parcel_areas,
-            state_boxes=self._corrections.state_boxes,
-            corrections=self._corrections.of_camera,
+            corrections=self._corrections,
             recording_gaps=archive.gaps,
             erased=lambda *time: self._installation.erasures.current().within(*time),
         )
@@ -352,14 +350,6 @@ def _worker_command(installation: Installation) -> Callable[..., tuple[str, ...]
     memory = create_memory_file("installation")
     os.write(memory, json.dumps(installation.to_json()).encode())
     return partial(installation_worker_command, models, Path(f"/proc/{os.getpid()}/fd/{memory}"))
-
-
-def _previous_lease_holder(file: Path) -> str:
-    """The previous process of this name, which has ended; its leases can be taken over."""
-    try:
-        return file.read_text()
-    except (OSError, ValueError):  # its leases expire after some seconds
-        return ""
 
 
 def _save_lease_holder(file: Path, name: str) -> None:
