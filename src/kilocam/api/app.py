@@ -16,10 +16,10 @@ from kilocam.api.access_log import AccessLogMiddleware, RequestMetrics
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.catalogue import Catalogue, Endpoint, NarrowToRegion
 from kilocam.api.draining import Drain, DrainMiddleware
-from kilocam.api.endpoints.alerts.outputs import OUTPUT_PROBLEMS
 from kilocam.api.endpoints.cameras.camera_controls import CONTROL_PROBLEMS
 from kilocam.api.endpoints.events.events import EVENT_PROBLEMS
 from kilocam.api.endpoints.footage.imports import IMPORT_PROBLEMS
+from kilocam.api.endpoints.outputs import OUTPUT_PROBLEMS
 from kilocam.api.lazy_route import LazyRoute
 from kilocam.api.mcp_endpoint import McpEndpoint
 from kilocam.api.media_links import MediaLinks

@@ -18,7 +18,7 @@ from tests.integration.events.rules.test_hits import HALL, LINE, at, walk
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.api.endpoints.events.backfill import RuleEvaluationEndpoints
+from kilocam.api.endpoints.events.backfill import ApplyRuleEndpoints
 from kilocam.api.endpoints.events.events import EventEndpoints
 from kilocam.api.endpoints.events.rules import RuleEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
@@ -78,7 +78,7 @@ async def gateway(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[Gat
             hits = RuleHitStore(database, load_camera_rules)
             RuleEndpoints(fleet, hits, cameras).register(catalogue)
             evaluation = RuleEvaluation(fleet, hits, long_calls(database, fleet, tmp_path))
-            RuleEvaluationEndpoints(evaluation).register(catalogue)
+            ApplyRuleEndpoints(evaluation).register(catalogue)
             mount_endpoints(
                 app, catalogue, CallerAuthenticator(fleet.tokens, sessions, RateLimit())
             )

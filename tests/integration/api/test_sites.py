@@ -20,7 +20,7 @@ from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.endpoints.cameras.cameras import CameraEndpoints
-from kilocam.api.endpoints.events.backfill import SkippedWindowEndpoints
+from kilocam.api.endpoints.events.backfill import AnalyseWindowEndpoints
 from kilocam.api.endpoints.footage.fetch_footage import FetchEndpoints
 from kilocam.api.endpoints.sites.sites import SiteEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
@@ -108,7 +108,7 @@ async def gateway(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[Gat
         FetchEndpoints(FootageFetches(long, SiteCameras(database, fleet), Regions())).register(
             catalogue
         )
-        SkippedWindowEndpoints(long, fleet).register(catalogue)
+        AnalyseWindowEndpoints(long, fleet).register(catalogue)
         mount_endpoints(
             app, catalogue, CallerAuthenticator(fleet.tokens, SessionManager(keyring), RateLimit())
         )

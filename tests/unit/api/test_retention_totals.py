@@ -5,7 +5,7 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from kilocam.api.endpoints.footage.retention import RetentionEndpoints
+from kilocam.api.endpoints.storage import RetentionEndpoints
 from kilocam.core.settings import StorageSettings
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import Principal, Role
@@ -27,7 +27,7 @@ async def test_a_further_tenant_gets_days_but_no_sizes():
         has_store=False,
     )
     reports = Mock(current=AsyncMock(return_value=[report]))
-    endpoints = RetentionEndpoints(Mock(storage=StorageSettings()), Mock(reports=reports), None)
+    endpoints = RetentionEndpoints(Mock(storage=StorageSettings()), Mock(), reports, None)
     for tenant in ("default", "acme"):
         principal = Principal(tenant=tenant, role=Role.ADMIN, subject="token/a")
         shown = await endpoints.forecast(Caller(tenant=tenant, principal=principal), Nothing())

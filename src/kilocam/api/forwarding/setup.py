@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
 
-from kilocam.api.endpoints.cameras.camera_setup import DiscoveryOut
+from kilocam.api.endpoints.camera_setup.camera_setup import DiscoveryOut
 from kilocam.api.endpoints.cameras.cameras import (
     CameraList,
     CameraOut,

@@ -17,7 +17,7 @@ from kilocam.alerts.outputs.cursors import make_dead_letter
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
-from kilocam.api.endpoints.alerts.outputs import OutputEndpoints
+from kilocam.api.endpoints.outputs import OutputStateEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.fleet import Fleet, Keyring, Principal, Role
 from kilocam.fleet.access.rate_limit import RateLimit
@@ -46,7 +46,7 @@ async def gateway(env: OutputsFixture, tmp_path: Path) -> AsyncIterator[GatewayF
     identity = CallerAuthenticator(Fleet(env.database, keyring).tokens, sessions, RateLimit())
     install_error_handlers(app, ProblemTranslator(PROBLEMS))
     long = long_calls(env.database, Fleet(env.database, keyring), tmp_path)
-    OutputEndpoints(OutputStatusReader(env.database), long).register(catalogue)
+    OutputStateEndpoints(OutputStatusReader(env.database), long).register(catalogue)
     mount_endpoints(app, catalogue, identity)
     yield GatewayFixture(app, sessions)
 

@@ -16,7 +16,7 @@ from kilocam.api.endpoints.cases.case_schemas import (
     ShareCase,
     case_out,
 )
-from kilocam.api.endpoints.footage.stored_files import download_headers, stored_answer
+from kilocam.api.endpoints.footage.exports import download_headers, stored_answer
 from kilocam.core import format_time
 from kilocam.core.operations import NewOperation
 from kilocam.core.types.api_model import Nothing

@@ -179,7 +179,7 @@ class BackfillEndpoints(EndpointSet):
         )
 
 
-class SkippedWindowEndpoints:
+class AnalyseWindowEndpoints:
     """The endpoint that analyses skipped windows."""
 
     def __init__(self, long: LongCalls, fleet: Fleet) -> None:
@@ -220,7 +220,7 @@ class SkippedWindowEndpoints:
 
 
 @dataclass(eq=False, repr=False)
-class RuleEvaluationEndpoints(EndpointSet):
+class ApplyRuleEndpoints(EndpointSet):
     """The endpoint that applies a rule to earlier events."""
 
     rules: RuleEvaluation

@@ -1,11 +1,14 @@
-"""Endpoints that take video files, import them, and correct their time."""
+"""Endpoints that take video files and import them."""
 
+from collections.abc import Callable
 from dataclasses import dataclass
+from datetime import tzinfo
 from typing import Annotated
 
 from pydantic import Field
 
 from kilocam.api.catalogue import BodyStream, EndpointSet, endpoint
+from kilocam.cameras.importing.client import ImportClient
 from kilocam.cameras.importing.errors import (
     ImportUnavailable,
     NoRoomForImport,
@@ -19,7 +22,6 @@ from kilocam.cameras.importing.operations.import_footage import (
     ImportFootage,
     UploadId,
 )
-from kilocam.cameras.importing.operations.shift_footage import FootageShifter, ShiftFootage
 from kilocam.cameras.importing.operations.upload_video import (
     MAX_UPLOAD_BYTES,
     VideoUpload,
@@ -67,11 +69,11 @@ class OneUpload(ApiModel):
 
 
 @dataclass(eq=False, repr=False)
-class ImportEndpoints(EndpointSet):
-    """The endpoints on uploads and imported footage."""
+class UploadEndpoints(EndpointSet):
+    """The endpoints on uploads."""
 
-    importer: FootageImporter
-    shifter: FootageShifter
+    client: ImportClient
+    zone_of: Callable[[str], tzinfo]
 
     @endpoint(
         name="get_upload_limits",
@@ -82,7 +84,7 @@ class ImportEndpoints(EndpointSet):
     )
     async def limits(self, caller: Caller, _: Nothing) -> UploadLimits:
         """For browsers, which cannot read a refusal before they have sent the file."""
-        free_bytes = min(MAX_UPLOAD_BYTES, await self.importer.client.largest_upload(caller.tenant))
+        free_bytes = min(MAX_UPLOAD_BYTES, await self.client.largest_upload(caller.tenant))
         return UploadLimits(
             max_bytes=MAX_UPLOAD_BYTES, free_bytes=free_bytes, max_files=MAX_IMPORT_FILES
         )
@@ -100,9 +102,13 @@ class ImportEndpoints(EndpointSet):
     )
     async def upload(self, caller: Caller, given: UploadVideo) -> VideoUpload:
         """Keep a file for its import."""
-        client, zone = self.importer.client, self.importer.users.zone(caller.tenant)
         return await upload_video(
-            client, caller.tenant, given.name, given.body, fps=given.fps, zone=zone
+            self.client,
+            caller.tenant,
+            given.name,
+            given.body,
+            fps=given.fps,
+            zone=self.zone_of(caller.tenant),
         )
 
     @endpoint(
@@ -116,8 +122,15 @@ class ImportEndpoints(EndpointSet):
     )
     async def delete(self, caller: Caller, given: OneUpload) -> Nothing:
         """An upload that is gone is no error."""
-        await self.importer.client.delete(caller.tenant, [given.id])
+        await self.client.delete(caller.tenant, [given.id])
         return Nothing()
+
+
+@dataclass(eq=False, repr=False)
+class ImportEndpoints(EndpointSet):
+    """The endpoint that imports uploads."""
+
+    importer: FootageImporter
 
     @endpoint(
         name="import_footage",
@@ -131,18 +144,4 @@ class ImportEndpoints(EndpointSet):
     async def import_footage(self, caller: Caller, given: ImportFootage) -> FootageImport:
         """Answers when the footage can be searched."""
         record = await self.importer.long.run(caller, given, self.importer.prepare)
-        return FootageImport.model_validate(record.result)
-
-    @endpoint(
-        name="shift_imported_footage",
-        summary="Move imported footage with its events to another time, and erase the old time.",
-        method="POST",
-        path="/v1/cameras/{id}/imports/shift",
-        needs=Role.ADMIN,
-        reach=Reach.CAMERA,
-        begin=lambda self: self.shifter.long.starter(self.shifter.prepare),
-    )
-    async def shift(self, caller: Caller, given: ShiftFootage) -> FootageImport:
-        """Answers when the footage can be searched again; `camera` may be a new one."""
-        record = await self.shifter.long.run(caller, given, self.shifter.prepare)
         return FootageImport.model_validate(record.result)

@@ -22,17 +22,18 @@ from kilocam.api.endpoints.accounts.https import HttpsEndpoints
 from kilocam.api.endpoints.accounts.site_list import SiteListEndpoints
 from kilocam.api.endpoints.accounts.users import UserEndpoints
 from kilocam.api.endpoints.alerts.muted_cameras import MutedCameraEndpoints
-from kilocam.api.endpoints.alerts.outputs import OutputSettingEndpoints
+from kilocam.api.endpoints.audit import AuditEndpoints
 from kilocam.api.endpoints.cameras.camera_card import CameraCardEndpoints
 from kilocam.api.endpoints.cameras.camera_controls import CameraControlEndpoints
 from kilocam.api.endpoints.cameras.camera_device import CameraDeviceEndpoints
 from kilocam.api.endpoints.cameras.layouts import LayoutEndpoints
 from kilocam.api.endpoints.cases.cases import CaseEndpoints
+from kilocam.api.endpoints.erasure import SiteErasureEndpoints
 from kilocam.api.endpoints.events.event_addresses import EventAddressEndpoints
 from kilocam.api.endpoints.events.plate_lists import PlateListEndpoints
 from kilocam.api.endpoints.health.overview import HealthEndpoints
+from kilocam.api.endpoints.outputs import OutputSettingEndpoints
 from kilocam.api.endpoints.system.api_servers import ApiServerEndpoints
-from kilocam.api.endpoints.system.audit_entries import AuditEndpoints
 from kilocam.api.endpoints.system.machines import MachineEndpoints
 from kilocam.api.endpoints.system.model_catalogue import ModelCatalogueEndpoints
 from kilocam.api.forwarding.ways import make_dispatcher
@@ -182,7 +183,7 @@ async def build_application(
     subjects: Sequence[EndpointGroup] = (
         *camera_endpoints(installation, stores, health, networks, catalogue),
         *on_events,
-        import_endpoints(installation, stores, server.bus, stack),
+        *import_endpoints(installation, stores, server.bus, stack),
         UserEndpoints(stores.users, sign_in.credentials, notifications.inbox, cases),
         AuditEndpoints(stores.audit_log, stores.users, documents),
         AccountEndpoints(stores.users, sign_in.credentials, sign_in.passkeys, sign_in.guesses),
@@ -200,6 +201,7 @@ async def build_application(
         servers,
         SiteListEndpoints(stores.site_links),
         erasing,
+        SiteErasureEndpoints(site_erasures),
     )
     for operations in subjects:
         operations.register(catalogue)

@@ -16,25 +16,27 @@ from kilocam.api import ApiServices, Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.endpoints.accounts.sign_in_links import SignInLinkEndpoints
 from kilocam.api.endpoints.accounts.tokens import TokenEndpoints
-from kilocam.api.endpoints.alerts.outputs import OutputEndpoints
 from kilocam.api.endpoints.alerts.saved_searches import SavedSearchEndpoints
 from kilocam.api.endpoints.ask.ask import AskEndpoints, preview_alert
-from kilocam.api.endpoints.cameras.camera_csv import CameraCsvEndpoints
-from kilocam.api.endpoints.cameras.camera_setup import CameraSetupEndpoints
+from kilocam.api.endpoints.camera_setup.camera_csv import CameraCsvEndpoints
+from kilocam.api.endpoints.camera_setup.camera_setup import (
+    CameraDiscoveryEndpoints,
+    CameraSetupEndpoints,
+)
 from kilocam.api.endpoints.cameras.cameras import CameraEndpoints
 from kilocam.api.endpoints.cameras.streams import StreamEndpoints
 from kilocam.api.endpoints.events.added_events import ExternalEventEndpoints
 from kilocam.api.endpoints.events.backfill import (
+    AnalyseWindowEndpoints,
+    ApplyRuleEndpoints,
     BackfillEndpoints,
-    RuleEvaluationEndpoints,
-    SkippedWindowEndpoints,
 )
 from kilocam.api.endpoints.events.events import EventEndpoints
 from kilocam.api.endpoints.events.rules import RuleEndpoints
+from kilocam.api.endpoints.footage.exports import ExportEndpoints
 from kilocam.api.endpoints.footage.fetch_footage import FetchEndpoints
 from kilocam.api.endpoints.footage.footage import FootageEndpoints
-from kilocam.api.endpoints.footage.retention import RetentionEndpoints
-from kilocam.api.endpoints.footage.stored_files import ExportEndpoints
+from kilocam.api.endpoints.outputs import OutputStateEndpoints
 from kilocam.api.endpoints.player.analysis_details import AnalysisDetailEndpoints
 from kilocam.api.endpoints.player.timeline import TimelineEndpoints
 from kilocam.api.endpoints.reports.charts import ChartEndpoints
@@ -47,6 +49,7 @@ from kilocam.api.endpoints.review.seen_events import SeenEventEndpoints
 from kilocam.api.endpoints.search.by_words import SearchEndpoints
 from kilocam.api.endpoints.search.similarity import SimilarityEndpoints
 from kilocam.api.endpoints.sites.sites import SiteEndpoints
+from kilocam.api.endpoints.storage import DefaultRetentionEndpoints, RetentionEndpoints
 from kilocam.api.endpoints.system.analysis_stats import AnalysisEndpoints
 from kilocam.api.endpoints.system.models import ModelEndpoints
 from kilocam.api.endpoints.system.operation_states import OperationStateEndpoints
@@ -133,8 +136,10 @@ def camera_endpoints(
     return (
         cameras,
         CameraSetupEndpoints(fleet, prober, storage, installation.footage, networks),
+        CameraDiscoveryEndpoints(fleet),
         CameraCsvEndpoints(importer),
-        RetentionEndpoints(rules, DefaultRetention(fleet, storage, reports, preview), copies),
+        retention := RetentionEndpoints(rules, preview, reports, copies),
+        DefaultRetentionEndpoints(DefaultRetention(fleet, storage, reports, preview), retention),
     )
 
 
@@ -224,14 +229,14 @@ async def event_endpoints(
         *_review_endpoints(stores, sources.digests),
         *state_box_endpoints(stores, workers),
         RuleEndpoints(fleet, hits, cameras),
-        RuleEvaluationEndpoints(RuleEvaluation(fleet, hits, stores.operations)),
+        ApplyRuleEndpoints(RuleEvaluation(fleet, hits, stores.operations)),
         TimeZoneEndpoints(fleet, stores.users, is_in_settings=bool(settings.site.timezone)),
         PrivacyEndpoints(fleet),
         ExternalEventEndpoints(ReportedEventStore(database), events, fleet, stores.regions),
         stores.classes,
-        OutputEndpoints(OutputStatusReader(database, settings.stream), stores.operations),
+        OutputStateEndpoints(OutputStatusReader(database, settings.stream), stores.operations),
         *_site_endpoints(installation, stores, server),
-        SkippedWindowEndpoints(stores.operations, fleet),
+        AnalyseWindowEndpoints(stores.operations, fleet),
         asking,
     ), pictures
 

@@ -1,7 +1,7 @@
 """Builds the endpoints that erase footage and all that was derived from it."""
 
 from kilocam.alerts.outputs import OutputStatusReader
-from kilocam.api.endpoints.events.erasure import ErasureEndpoints
+from kilocam.api.endpoints.erasure import ErasureEndpoints
 from kilocam.core.bus import Bus
 from kilocam.events.retention.erased_rows.tables import RowEraser
 from kilocam.fleet import SiteCameras

@@ -2,7 +2,8 @@
 
 from contextlib import AsyncExitStack
 
-from kilocam.api.endpoints.footage.imports import ImportEndpoints
+from kilocam.api.endpoints.erasure import ShiftEndpoints
+from kilocam.api.endpoints.footage.imports import ImportEndpoints, UploadEndpoints
 from kilocam.cameras.importing.operations.import_footage import FootageImporter
 from kilocam.cameras.importing.operations.shift_footage import FootageShifter
 from kilocam.core.bus import Bus
@@ -15,11 +16,16 @@ from kilocam.run.roles.api.stores import ApiStores
 
 def import_endpoints(
     installation: Installation, stores: ApiStores, bus: Bus | None, stack: AsyncExitStack
-) -> ImportEndpoints:
+) -> tuple[UploadEndpoints, ImportEndpoints, ShiftEndpoints]:
     """Their workers end when `stack` closes."""
     client, long = open_import_client(installation, stack), stores.operations
     ranges, orders = ImportedRanges(stores.database), ImportAnalysisOrders(long.store, bus)
-    return ImportEndpoints(
-        FootageImporter(long, stores.fleet, stores.users, client, ranges, orders),
-        FootageShifter(long, stores.fleet, stores.users, client, ranges, orders, stores.playback),
+    return (
+        UploadEndpoints(client, stores.users.zone),
+        ImportEndpoints(FootageImporter(long, stores.fleet, stores.users, client, ranges, orders)),
+        ShiftEndpoints(
+            FootageShifter(
+                long, stores.fleet, stores.users, client, ranges, orders, stores.playback
+            )
+        ),
     )

@@ -4,7 +4,7 @@ import asyncio
 import shutil
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Annotated, Literal, Protocol
 
@@ -147,7 +147,7 @@ class CameraSetupEndpoints(EndpointSet):
 
     def __post_init__(self) -> None:
         self._defaults = StorageDefaults().with_file(self.settings)
-        self._probing, self._searching = asyncio.Semaphore(_MAX_PROBES), asyncio.Lock()
+        self._probing = asyncio.Semaphore(_MAX_PROBES)
 
     @endpoint(
         name="list_brands",
@@ -261,6 +261,21 @@ class CameraSetupEndpoints(EndpointSet):
             free_bytes=await asyncio.to_thread(self._free_bytes) if caller.is_owner else 0,
         )
 
+    def _free_bytes(self) -> int:
+        by_disk = {}
+        for folder in self.folders:
+            with suppress(OSError):  # a missing disk has no space
+                by_disk[folder.stat().st_dev] = shutil.disk_usage(folder).free
+        return sum(by_disk.values())
+
+
+@dataclass(eq=False, repr=False)
+class CameraDiscoveryEndpoints(EndpointSet):
+    """The endpoint that finds the ONVIF cameras of a network."""
+
+    fleet: Fleet
+    _searching: asyncio.Lock = field(default_factory=asyncio.Lock)
+
     @endpoint(
         name="discover_cameras",
         summary="Find the ONVIF cameras of a network; not for further tenants.",
@@ -292,13 +307,6 @@ class CameraSetupEndpoints(EndpointSet):
             ids = [camera for address in addresses for camera in added.get(address, ())]
             items.append(DiscoveredCameraOut(**each, added_as=ids))
         return DiscoveryOut(items=items, networks=networks)
-
-    def _free_bytes(self) -> int:
-        by_disk = {}
-        for folder in self.folders:
-            with suppress(OSError):  # a missing disk has no space
-                by_disk[folder.stat().st_dev] = shutil.disk_usage(folder).free
-        return sum(by_disk.values())
 
 
 def _ids_by_address(cameras: Sequence[Camera]) -> dict[str, list[str]]:

@@ -18,6 +18,7 @@ from kilocam.events.retention.default_rule import (
 from kilocam.events.retention.preview import (
     FootageLossOut,
     PlannedChange,
+    RetentionPreview,
     sum_losses,
 )
 from kilocam.events.retention.rule_changes import (
@@ -81,7 +82,8 @@ class RetentionEndpoints(EndpointSet):
     """The endpoints; `store` has what the machines report about their copies."""
 
     rules: RetentionRules
-    defaults: DefaultRetention
+    previews: RetentionPreview
+    reports: ReportReader[StorageReport]
     store: ReportReader[StoreReport] | None
 
     @endpoint(
@@ -93,7 +95,7 @@ class RetentionEndpoints(EndpointSet):
     )
     async def forecast(self, caller: Caller, _given: Nothing) -> RetentionOut:
         """The reports of the recorders."""
-        return await self._summarise(caller, await self.defaults.reports.current())
+        return await self.summarise(caller, await self.reports.current())
 
     @endpoint(
         name="list_retention_rules",
@@ -126,9 +128,36 @@ class RetentionEndpoints(EndpointSet):
     )
     async def preview(self, caller: Caller, given: PreviewRetention) -> FootageLossOut:
         """The loss of all cameras together; nothing is changed."""
-        return sum_losses(
-            (await self.defaults.preview.losses(caller.tenant, given.changes)).values()
+        return sum_losses((await self.previews.losses(caller.tenant, given.changes)).values())
+
+    async def summarise(self, caller: Caller, reports: Sequence[StorageReport]) -> RetentionOut:
+        """The sum of reports. Machines and the store are no concern of other tenants."""
+        is_owner = caller.is_owner
+        names = sorted({each.machine for each in reports} - {""}) if is_owner else []
+        machines = [
+            MachineForecastOut(
+                machine=name, **dict(_forecast([e for e in reports if e.machine == name]))
+            )
+            for name in names
+        ]
+        total = _forecast(reports, with_names=is_owner)
+        copies = await self.store.current() if self.store and is_owner else []
+        return RetentionOut(
+            **dict(total if is_owner else _without_totals(total)),
+            machines=machines,
+            has_object_store=bool(self.rules.storage.cold)
+            or any(each.has_store for each in reports),
+            object_store=store_summary(copies),
+            object_store_problems=store_problems(copies),
         )
+
+
+@dataclass(eq=False, repr=False)
+class DefaultRetentionEndpoints(EndpointSet):
+    """The endpoints on the default retention and the size limit."""
+
+    defaults: DefaultRetention
+    retention: RetentionEndpoints
 
     @endpoint(
         name="get_default_retention",
@@ -137,7 +166,7 @@ class RetentionEndpoints(EndpointSet):
         path="/v1/retention/default",
         needs=Role.OPERATOR,
     )
-    async def get_default(self, caller: Caller, _given: Nothing) -> DefaultRetentionOut:
+    async def get(self, caller: Caller, _given: Nothing) -> DefaultRetentionOut:
         """The values that apply."""
         return await self.defaults.get(caller)
 
@@ -148,9 +177,9 @@ class RetentionEndpoints(EndpointSet):
         path="/v1/retention/default/forecast",
         needs=Role.OPERATOR,
     )
-    async def forecast_default(self, caller: Caller, given: ChangeDefaultRetention) -> RetentionOut:
+    async def forecast(self, caller: Caller, given: ChangeDefaultRetention) -> RetentionOut:
         """Nothing is changed."""
-        return await self._summarise(caller, await self.defaults.forecast(caller, given))
+        return await self.retention.summarise(caller, await self.defaults.forecast(caller, given))
 
     @endpoint(
         name="preview_default_retention",
@@ -177,27 +206,6 @@ class RetentionEndpoints(EndpointSet):
     ) -> DefaultRetentionOut:
         """The recorders of all machines follow within seconds."""
         return await self.defaults.change(caller, given)
-
-    async def _summarise(self, caller: Caller, reports: Sequence[StorageReport]) -> RetentionOut:
-        """The sum of reports. Machines and the store are no concern of other tenants."""
-        is_owner = caller.is_owner
-        names = sorted({each.machine for each in reports} - {""}) if is_owner else []
-        machines = [
-            MachineForecastOut(
-                machine=name, **dict(_forecast([e for e in reports if e.machine == name]))
-            )
-            for name in names
-        ]
-        total = _forecast(reports, with_names=is_owner)
-        copies = await self.store.current() if self.store and is_owner else []
-        return RetentionOut(
-            **dict(total if is_owner else _without_totals(total)),
-            machines=machines,
-            has_object_store=bool(self.rules.storage.cold)
-            or any(each.has_store for each in reports),
-            object_store=store_summary(copies),
-            object_store_problems=store_problems(copies),
-        )
 
 
 def _forecast(reports: Sequence[StorageReport], *, with_names: bool = False) -> DiskForecastOut:

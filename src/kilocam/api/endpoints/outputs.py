@@ -65,7 +65,7 @@ class ListLetters(OneOutput):
     limit: Annotated[int, Field(ge=1, le=500)] = 100
 
 
-class OutputEndpoints:
+class OutputStateEndpoints:
     """The endpoints on outputs."""
 
     def __init__(self, statuses: OutputStatusReader, long: LongCalls) -> None:

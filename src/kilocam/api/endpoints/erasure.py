@@ -1,8 +1,10 @@
-"""The endpoints with which administrators and sites order an erasure."""
+"""Endpoints that erase footage, or shift it and erase its old time."""
 
 from dataclasses import dataclass
 
 from kilocam.api.catalogue import EndpointSet, endpoint
+from kilocam.cameras.importing.operations.import_footage import FootageImport
+from kilocam.cameras.importing.operations.shift_footage import FootageShifter, ShiftFootage
 from kilocam.core import now_us
 from kilocam.core.operations import NewOperation
 from kilocam.core.types.api_model import ApiModel, RangeIn
@@ -99,17 +101,6 @@ class ErasureEndpoints(EndpointSet):
         record = await self.long.run(caller, given, self._prepare)
         return ErasureResult.model_validate(record.result)
 
-    @endpoint(
-        name="tell_erasure",
-        summary="For sites: have the copies of an erased time erased.",
-        method="POST",
-        path="/v1/site/erasures",
-        needs=Role.SITE,
-    )
-    async def receive(self, caller: Caller, given: SiteErasure) -> ErasureReceipt:
-        """A site repeats this until it is done."""
-        return await self.sites.receive(caller, given.erasure)
-
     async def _prepare(self, caller: Caller, given: EraseEvent | EraseFootage) -> NewOperation:
         order = await self._find_time(caller, given)
         refuse_if_held(order.camera, (await self.sites.preview(caller, order)).cases)
@@ -131,3 +122,42 @@ class ErasureEndpoints(EndpointSet):
         if (end_us := min(given.end, now_us())) <= start_us:
             raise InvalidField("from", "this time has not begun: choose one in the past")
         return ErasureOrder(camera=given.id, start_us=start_us, end_us=end_us)
+
+
+@dataclass(eq=False, repr=False)
+class ShiftEndpoints(EndpointSet):
+    """The endpoint that corrects the time of imported footage."""
+
+    shifter: FootageShifter
+
+    @endpoint(
+        name="shift_imported_footage",
+        summary="Move imported footage with its events to another time, and erase the old time.",
+        method="POST",
+        path="/v1/cameras/{id}/imports/shift",
+        needs=Role.ADMIN,
+        reach=Reach.CAMERA,
+        begin=lambda self: self.shifter.long.starter(self.shifter.prepare),
+    )
+    async def shift(self, caller: Caller, given: ShiftFootage) -> FootageImport:
+        """Answers when the footage can be searched again; `camera` may be a new one."""
+        record = await self.shifter.long.run(caller, given, self.shifter.prepare)
+        return FootageImport.model_validate(record.result)
+
+
+@dataclass(eq=False, repr=False)
+class SiteErasureEndpoints(EndpointSet):
+    """The endpoint for sites."""
+
+    sites: SiteErasures
+
+    @endpoint(
+        name="tell_erasure",
+        summary="For sites: have the copies of an erased time erased.",
+        method="POST",
+        path="/v1/site/erasures",
+        needs=Role.SITE,
+    )
+    async def receive(self, caller: Caller, given: SiteErasure) -> ErasureReceipt:
+        """A site repeats this until it is done."""
+        return await self.sites.receive(caller, given.erasure)
