@@ -48,7 +48,7 @@ from kilocam.api.endpoints.system.analysis_stats import AnalysisEndpoints
 from kilocam.api.endpoints.system.operation_states import OperationStateEndpoints
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.ask import AskService
-from kilocam.ask.reads.permitted_data import RequestRules
+from kilocam.ask.caller_data import RequestRules
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.core import CameraKey, GapCause
 from kilocam.core.database import TenantDatabase

@@ -10,7 +10,7 @@ from kilocam.alerts.abilities import CameraAbility
 from kilocam.alerts.notifications.search_editor import SearchEditor
 from kilocam.api.endpoints.alerts.saved_searches import SavedSearchEndpoints, SaveSearch
 from kilocam.ask import AskService
-from kilocam.ask.recognition_setup import RecognitionSetup
+from kilocam.ask.reads.types import RecognitionSetup
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.alerts.alert_reader import AlertReader
 

@@ -6,19 +6,16 @@ Start reading at: `service.py`, then `question_reader.py` and `planner.py`.
 """
 
 from kilocam.ask.alert_conditions import AlertReading
-from kilocam.ask.caller_data import (
-    PAGE_SIZE,
-    AnalysisCoverage,
-    CallerData,
-    CameraRule,
-    CameraState,
-    OpenData,
-    RecordedFootage,
-    ToolRefused,
-    TooManyCalls,
-)
+from kilocam.ask.caller_data import CallerData, OpenData, ToolRefused, TooManyCalls
 from kilocam.ask.public_plan import Plan
 from kilocam.ask.reading.rewording import RewordingModel
+from kilocam.ask.reads.types import (
+    PAGE_SIZE,
+    AnalysisCoverage,
+    CameraRule,
+    CameraState,
+    RecordedFootage,
+)
 from kilocam.ask.service import AskService
 from kilocam.ask.types import (
     BUILT_IN,

@@ -10,11 +10,12 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from kilocam.ask.caller_data import AnalysisCoverage, CallerData, ToolRefused
+from kilocam.ask.caller_data import CallerData, ToolRefused
 from kilocam.ask.coverage_text import (
     MIN_GAP_US,
     join_gaps,
 )
+from kilocam.ask.reads.types import AnalysisCoverage
 from kilocam.ask.text_format import (
     format_clock,
     format_range,

@@ -4,8 +4,8 @@ import re
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kilocam.ask.caller_data import CameraState
 from kilocam.ask.plan import Intent, QuestionPlan
+from kilocam.ask.reads.types import CameraState
 from kilocam.core import Span
 from kilocam.core.names import NamedCamera
 from kilocam.core.units import SECOND_US

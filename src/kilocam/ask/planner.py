@@ -77,7 +77,7 @@ async def run_plan(
     """
     plan = await resolve_conditions(finder, finder.imported.with_time(plan))
     if plan.intent is Intent.CAMERAS:
-        return answer_camera_status(plan, finder.cameras)
+        return answer_camera_status(plan, await finder.data.with_statuses(finder.cameras))
     if plan.intent is Intent.COVERAGE:
         return await _answer_coverage(finder, plan)
     if plan.event and plan.route and plan.intent in (Intent.FIRST, Intent.LAST):
@@ -152,7 +152,8 @@ async def _answer_events(finder: EventFinder, plan: QuestionPlan, pictures_s: fl
         newest = sorted(found.events, key=lambda each: (each.end_us, each.id))[-1:]
         found = replace(found, events=newest, has_all=True)
     _refuse_several(found)
-    found = await with_blind_times(finder, await finder.with_coverage(found, found.events))
+    found = await finder.with_coverage(found, found.events)
+    found = found if found.events else await with_blind_times(finder, found)
     reply = await _describe_events(finder, found)
     if found.events:
         reply = await check.check_yes(found, await add_unknown_things(finder, found, reply))

@@ -98,7 +98,10 @@ class AskService:
         data = open_data(report, MAX_READS)
 
         def finish(reply: Reply) -> Reply:
-            return divide_reply(add_silent_regions(reply, data.silent_regions(), without_plates))
+            silent = data.silent_regions()
+            return divide_reply(
+                add_silent_regions(reply, silent, without_plates) if silent else reply
+            )
 
         try:
             with child_span("answer question"), collect_marks():

@@ -4,7 +4,7 @@ import pytest
 import pytest_asyncio
 from tests.fakes.question_gateway import question_gateway, store_two_minutes
 
-from kilocam.ask.reads import permitted_data
+from kilocam.ask import caller_data
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 
@@ -56,8 +56,8 @@ async def test_request_needs_a_question_or_a_plan(gateway, body):
 )
 async def test_database_counts_what_is_too_much_to_read(gateway, monkeypatch, question, part):
     assert part in (await gateway.ask(question))["answer"]
-    monkeypatch.setattr(permitted_data, "_MAX_EVENTS", 1)
-    monkeypatch.setattr(permitted_data, "PAGE_SIZE", 1)
+    monkeypatch.setattr(caller_data, "_MAX_EVENTS", 1)
+    monkeypatch.setattr(caller_data, "PAGE_SIZE", 1)
     answer = await gateway.ask(question)
     assert part in answer["answer"]
     assert answer["citations"]

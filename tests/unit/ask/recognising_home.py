@@ -7,7 +7,7 @@ from tests.unit.ask.test_service import NOW
 
 from kilocam.alerts.abilities import CameraAbility
 from kilocam.ask.countable_events import countable_events
-from kilocam.ask.recognition_setup import RecognitionSetup
+from kilocam.ask.reads.types import RecognitionSetup
 from kilocam.events.kinds.state_boxes import BoxState, PresentState, StateBox
 from kilocam.fleet.names.known_names import KnownNames, KnownPeople
 

@@ -22,7 +22,7 @@ from kilocam.ask import (
     RewordingModel,
     Step,
 )
-from kilocam.ask.recognition_setup import RecognitionSetup
+from kilocam.ask.reads.types import RecognitionSetup
 from kilocam.core import Gap, GapCause, Span
 from kilocam.events import (
     Event,
@@ -97,6 +97,9 @@ class FakeData:
 
     async def picture_models(self) -> PictureModels:
         return PictureModels()
+
+    async def with_statuses(self, cameras):
+        return cameras
 
     setup = RecognitionSetup()
 

@@ -1,25 +1,43 @@
 """Proposes an alert, with what it would have found. Nothing is saved here."""
 
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
-from kilocam.alerts.condition import Condition
+from kilocam.alerts.condition import ANY_PLATE, Condition
 from kilocam.ask.alert_conditions import AlertReading, MissingModel, condition_of_plan
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.pictures import describe_check, judge_pictures
-from kilocam.ask.answers.recognition.alerts import prepare_alert
+from kilocam.ask.answers.recognition.limits import (
+    describe_missing_setup,
+    find_sound_limits,
+    find_taught_boxes,
+    name_cameras,
+    unclear_box_error,
+)
+from kilocam.ask.grammar.refusals import WHO
+from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.headline import Doubt, mark_doubt
-from kilocam.ask.plan import NO_CONDITION, QuestionPlan
+from kilocam.ask.plan import NO_CONDITION, QuestionPlan, UnusableAlert
 from kilocam.ask.plan_result import PlanResult
-from kilocam.ask.text_format import join_parts
+from kilocam.ask.text_format import format_length, join_parts, join_words
 from kilocam.ask.types import Reply
-from kilocam.ask.wording.alert_text import describe_proposal
+from kilocam.ask.wording.event_text import (
+    add_limits,
+    describe_place,
+    describe_subject,
+    name_class,
+    quote_all,
+)
 from kilocam.ask.wording.question_words import (
     quote_description,
+    quote_words,
 )
 from kilocam.core.languages import translate, translate_count
+from kilocam.core.problem_kinds import describe_problem
 from kilocam.core.units import SECOND_US
 from kilocam.events.search.clock_times import local_time_us
+from kilocam.events.search.lexicon import LINKS
 
 
 async def read_condition(finder: EventFinder, plan: QuestionPlan) -> AlertReading:
@@ -29,7 +47,7 @@ async def read_condition(finder: EventFinder, plan: QuestionPlan) -> AlertReadin
         UnusableAlert: it would never fire, or always.
     """
     finder.data.focus(plan.cameras or finder.names)
-    plan, note = await prepare_alert(finder, plan)
+    plan, note = await _prepare_alert(finder, plan)
     has_model = bool(plan.description and (await finder.data.picture_models()).vision)
     regions = {each.region for each in finder.cameras}
     try:
@@ -50,7 +68,7 @@ async def propose_alert(finder: EventFinder, plan: QuestionPlan, limit_s: float)
     reading = await read_condition(finder, plan)
     plan, condition = reading.plan, reading.condition
     shown = replace(plan, words=(), labels=plan.candidate_labels) if plan.description else plan
-    parts = [describe_proposal(shown, condition), mark_doubt(Doubt.READING, reading.note)]
+    parts = [_describe_proposal(shown, condition), mark_doubt(Doubt.READING, reading.note)]
     if plan.description:
         parts.insert(
             1,
@@ -125,3 +143,82 @@ def _describe_trial(found: PlanResult, *, is_whole: bool) -> str:
         "Yesterday it would have found at least {count} event.",
         "Yesterday it would have found at least {count} events.",
     )
+
+
+async def _prepare_alert(finder: EventFinder, plan: QuestionPlan) -> tuple[QuestionPlan, str]:
+    """Return the plan that a condition can check, and what the user must know about it.
+
+    Raises:
+        UnsupportedQuestion: the alert would never fire.
+    """
+    further = plan.further
+    if note := describe_missing_setup(finder, plan):
+        if further.names:
+            raise UnusableAlert(join_parts(translate(WHO), note))
+        if not (plan.labels and plan.remainder):
+            raise UnusableAlert(note)
+        return plan.without_recognition(), note  # such as a person with a parcel
+    if further.faces or further.names:
+        cameras = name_cameras(finder.setup.face_cameras(plan.cameras))
+        return plan, translate(
+            "A face counts only if it is seen well at {cameras}.", cameras=cameras
+        )
+    if further.state_box:
+        boxes = find_taught_boxes(finder, plan)
+        if len({each.name.lower() for each in boxes}) > 1:
+            raise unclear_box_error(boxes)
+        if plan.hours and further.states and not (plan.changes or further.absence):
+            plan = replace(plan, min_seconds=plan.min_seconds or 1)  # also if it was open before
+        plan = replace(plan, changes=not plan.min_seconds)
+    elif plan.is_about_sounds:
+        note = find_sound_limits(finder, plan)[1]
+    if not plan.is_recognised:
+        return plan, note
+    if words := [each for each in plan.remainder if each not in LINKS]:
+        note = join_parts(note, translate("I left out {words}.", words=quote_words(words, "and")))
+    if further.sounds == ("doorbell",):  # the word also finds the signal of its button
+        return apply_remainder(plan.without_recognition(), further.sounds), note
+    return apply_remainder(replace(plan, labels=()), ()), note
+
+
+def _describe_proposal(plan: QuestionPlan, condition: Condition) -> str:
+    """Describe the subject and the place, and then each further part in a sentence."""
+    what: str = describe_subject(plan, 2)
+    if condition.problems:
+        what = add_limits(quote_all([describe_problem(e).title for e in condition.problems]), plan)
+    elif condition.absence:
+        what = translate("no {things}", things=what)
+    first = translate("Proposed alert: {what}.", what=join_parts(what, describe_place(plan)))
+    return join_parts(first, *_describe_further(condition))
+
+
+def _describe_further(condition: Condition) -> Iterator[str]:
+    if condition.rules:
+        yield translate("It counts the hits of the rule {rules}.", rules=quote_all(condition.rules))
+    if condition.direction == "left_to_right":
+        yield translate("Only the way in counts.")
+    elif condition.direction:
+        yield translate("Only the way out counts.")
+    if condition.min_count:
+        yield translate("At least {count} must be in view at once.", count=condition.min_count)
+    if condition.with_classes:
+        things = _name_classes(condition.with_classes, 1)
+        yield translate("In view at the same time: {things}.", things=things)
+    if condition.excluded_classes:
+        things = _name_classes(condition.excluded_classes, 2)
+        yield translate("{things!c} do not count.", things=things)
+    if condition.plate == ANY_PLATE:
+        yield translate("Each plate that is read counts.")
+    if (absence := condition.absence) and absence.for_s:
+        length = format_length(absence.for_s * SECOND_US, zeros=False)
+        yield translate("It fires when that has lasted {length}.", length=length)
+    elif absence:
+        yield translate(
+            "It fires at {end} if that has lasted since {start}.",
+            start=absence.since,
+            end=absence.by,
+        )
+
+
+def _name_classes(names: Sequence[str], many: int) -> str:
+    return join_words([name_class(each, many) for each in names])

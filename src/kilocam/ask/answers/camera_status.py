@@ -2,8 +2,8 @@
 
 from collections.abc import Sequence
 
-from kilocam.ask.caller_data import CameraState
 from kilocam.ask.plan import QuestionPlan
+from kilocam.ask.reads.types import CameraState
 from kilocam.ask.text_format import (
     format_camera,
     format_clock,

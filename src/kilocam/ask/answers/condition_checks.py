@@ -15,9 +15,10 @@ from kilocam.alerts.active_times import active_parts
 from kilocam.alerts.checks import passes_filters
 from kilocam.alerts.match import Watch
 from kilocam.alerts.simultaneous_objects import STILL_US, find_times_together
-from kilocam.ask.caller_data import PAGE_SIZE, CallerData, CameraRule
+from kilocam.ask.caller_data import CallerData
 from kilocam.ask.plan import NO_CONDITION, Intent, QuestionPlan, RelatedEvent
 from kilocam.ask.plan_result import PlanResult
+from kilocam.ask.reads.types import PAGE_SIZE, CameraRule
 from kilocam.core import Span
 from kilocam.core.units import SECOND_US
 from kilocam.events.rules.hits import HitCount

@@ -9,12 +9,13 @@ from kilocam.ask.answers.class_checks import ClassCheck
 from kilocam.ask.answers.counts import are_hits_countable
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.occasions import answer_nothing, divided_reply
-from kilocam.ask.caller_data import CallerData, CameraRule, ToolRefused
+from kilocam.ask.caller_data import CallerData, ToolRefused
 from kilocam.ask.coverage import MAX_CAMERAS
 from kilocam.ask.doubtful_classes import is_doubtful
 from kilocam.ask.grammar.remainder import remove_words
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plan_result import PlanResult
+from kilocam.ask.reads.types import CameraRule
 from kilocam.ask.text_format import (
     join_first,
     join_words,

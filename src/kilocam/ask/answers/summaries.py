@@ -12,9 +12,9 @@ from kilocam.ask.answers.condition_checks import is_excluded, is_wanted
 from kilocam.ask.answers.counts import count_events, total_count
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.unknown_things import add_unknown_things
-from kilocam.ask.caller_data import PAGE_SIZE
 from kilocam.ask.plan import QuestionPlan
 from kilocam.ask.plan_result import PlanResult
+from kilocam.ask.reads.types import PAGE_SIZE
 from kilocam.ask.text_format import (
     format_camera,
     format_clock,

@@ -12,7 +12,7 @@ from kilocam.ask.grammar.remainder import QUOTED
 from kilocam.ask.grammar.subjects import is_content
 from kilocam.ask.grammar.times import protect_times, read_times
 from kilocam.ask.plan import Intent, QuestionPlan
-from kilocam.ask.recognition_setup import NO_SETUP, RecognitionSetup
+from kilocam.ask.reads.types import NO_SETUP, RecognitionSetup
 from kilocam.core.names import NamedCamera
 from kilocam.events.search.lexicon import kind_of
 from kilocam.events.search.named_cameras import CAMERA_MARK, unquote_names

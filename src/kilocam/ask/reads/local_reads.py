@@ -8,15 +8,16 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, tzinfo
 
-from kilocam.alerts.abilities import AbilityReader, CameraAbility
+from kilocam.alerts.abilities import AbilityReader
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import Alert
 from kilocam.alerts.visibility import visible_alerts
-from kilocam.ask.caller_data import (
+from kilocam.ask.reads.types import (
     PAGE_SIZE,
     AnalysisCoverage,
     CameraRule,
     CameraState,
+    RecognitionSetup,
     RecordedFootage,
 )
 from kilocam.core import CameraKey, GapCause, Span, now_us
@@ -47,6 +48,7 @@ from kilocam.events.search.event_search import EventSearch
 from kilocam.events.search.hybrid import PictureSearch
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
+from kilocam.events.visibility.mask_access import redact_urls_for
 from kilocam.events.visibility.picture_checks import PictureChecks
 from kilocam.events.visibility.similar_objects import PictureUpload, SimilarObjects
 from kilocam.events.visual_search.embeddings.same_object import SameObjects
@@ -166,15 +168,31 @@ class LocalReads:
         imported = self.sources.events.imported
         return add_extents(cameras, await imported.extents(self._tenant, [e.id for e in cameras]))
 
-    async def abilities(self) -> tuple[Sequence[CameraAbility], frozenset[str]]:
-        """What the cameras are set up to recognise, and the cameras for which that is unknown."""
-        found = await self.sources.abilities.load(self._tenant)
-        return [each for each in found if self.caller.principal.sees(each.camera)], frozenset()
+    async def with_statuses(self, cameras: Sequence[CameraState]) -> list[CameraState]:
+        """The same cameras with the last reports of their recorders."""
+        statuses = await self.sources.statuses.figures()
 
-    async def state_boxes(self, camera: str = "") -> Sequence[StateBox]:
-        """The boxes of one camera with their present states, or at least the names of all."""
+        def add(camera: CameraState) -> CameraState:
+            if not (
+                camera.is_live and (status := statuses.get(CameraKey(self._tenant, camera.id)))
+            ):
+                return camera
+            reason = redact_urls_for(self.caller, status.reason)
+            return replace(camera, state=status.state, since_us=status.since_us, reason=reason)
+
+        return [add(each) for each in cameras]
+
+    async def recognition_setup(self) -> RecognitionSetup:
+        """The names of boxes, people and plates that a sentence may have."""
+        sources = self.sources
+        names = await sources.cameras.known_names(self.caller)
+        boxes = await load_visible_boxes(sources.state_boxes, sources.fleet, self.caller)
+        return RecognitionSetup(names=names, boxes=boxes, has_abilities=False)
+
+    async def present_boxes(self, camera: str) -> Sequence[StateBox]:
+        """The boxes of one camera with their present states."""
         found = await load_visible_boxes(self.sources.state_boxes, self.sources.fleet, self.caller)
-        return [each for each in found if camera in ("", each.camera)]
+        return [each for each in found if each.camera == camera]
 
     async def drawn_rules(self) -> Sequence[CameraZone]:
         """The rules with hits."""

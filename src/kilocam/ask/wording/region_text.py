@@ -16,10 +16,8 @@ _WITHOUT_EVENTS = frozenset({Intent.ALERT, Intent.CAMERAS, Intent.COVERAGE})
 def add_silent_regions(
     reply: Reply, regions: Sequence[str], without_plates: Collection[str] = ()
 ) -> Reply:
-    """Name the regions in a reply. One that has found nothing becomes "I can't tell"."""
-    if not (note := describe_silent_regions(regions, without_plates)):
-        return reply
-    note = mark_doubt(Doubt.REGION, note)
+    """Name some regions in a reply. One that has found nothing becomes "I can't tell"."""
+    note = mark_doubt(Doubt.REGION, describe_silent_regions(regions, without_plates))
     reply = replace(reply, coverage=join_parts(note, reply.coverage), missing_model="")
     needs_events = reply.plan is not None and reply.plan.intent not in _WITHOUT_EVENTS
     has_matches = len(reply.citations) > len(reply.unknown_things)

@@ -31,10 +31,10 @@ from kilocam.ask import (
     Step,
     ToolRefused,
 )
+from kilocam.ask.caller_data import CallerData, RequestRules
 from kilocam.ask.plan import TEXT_CLASSES
 from kilocam.ask.reads.choice import Answer, CallerReads, ReadPurpose, UseReads
 from kilocam.ask.reads.local_reads import LocalReads
-from kilocam.ask.reads.permitted_data import PermittedData, RequestRules
 from kilocam.core import format_time
 from kilocam.core.languages import ENGLISH, parse_language, use_language
 from kilocam.core.types.api_model import ApiModel, Moment
@@ -341,7 +341,7 @@ class AskEndpoints:
         return await self._inquire(caller, given.question, answer)
 
     def _open_data(self, reads: LocalReads) -> OpenData:
-        return partial(PermittedData, reads, self._rules)
+        return partial(CallerData, reads, self._rules)
 
     async def _inquire(self, caller: Caller, text: str, use: UseReads[Answer]) -> Answer:
         try:

@@ -8,7 +8,7 @@ from kilocam.ask.grammar.recognition.sentences import FACE_WORDS, PARCEL_WORDS
 from kilocam.ask.grammar.refusals import NO_RELATION, refusal
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
-from kilocam.ask.recognition_setup import RecognitionSetup
+from kilocam.ask.reads.types import RecognitionSetup
 from kilocam.core.languages import translate
 from kilocam.core.names import NamedCamera
 from kilocam.events.kinds.event_attributes import (

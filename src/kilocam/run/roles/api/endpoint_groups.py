@@ -57,9 +57,9 @@ from kilocam.api.endpoints.system.privacy import PrivacyEndpoints
 from kilocam.api.endpoints.system.time_zone import TimeZoneEndpoints
 from kilocam.api.input_checks import parse_input
 from kilocam.api.problems import ProblemTranslator
+from kilocam.ask.caller_data import RequestRules
 from kilocam.ask.reads.choice import CallerReads
 from kilocam.ask.reads.local_reads import ReadSources
-from kilocam.ask.reads.permitted_data import RequestRules
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.cameras.setup.csv_import import CsvImporter
 from kilocam.core import SystemClock

@@ -1,5 +1,6 @@
 """The digest of a day in all regions."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import date, tzinfo
 from zoneinfo import ZoneInfo
@@ -7,10 +8,11 @@ from zoneinfo import ZoneInfo
 from kilocam.events import DayNotStored
 from kilocam.events.reports.digest.daily_digest import (
     FIRST_DAY,
+    MAX_ANOMALIES,
     Digest,
 )
 from kilocam.events.reports.digest.digest_cache import DigestCache
-from kilocam.events.reports.digest.merging import merge_digests
+from kilocam.events.search.facets import add_counts
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Fleet
 from kilocam.fleet.access.caller import NO_CAMERA, Caller
@@ -55,7 +57,7 @@ class SharedDigests:
         silent = tuple(sorted({each.name for each in regions} - parts.keys()))
         if not (silent or any(each.is_stored for each in parts.values())):
             raise DayNotStored(f"nothing is stored of {day}")
-        merged = merge_digests([each.digest for each in parts.values()])
+        merged = _merge_digests([each.digest for each in parts.values()])
         return replace(merged, silent_regions=silent)
 
     async def _load_part(self, caller: Caller, request: _RegionDay) -> _RegionDigest:
@@ -84,3 +86,21 @@ class SharedDigests:
         return _RegionDigest(
             replace(digest, unusual=tuple(unusual), accounts=tuple(accounts)), is_stored
         )
+
+
+def _merge_digests(parts: Sequence[Digest]) -> Digest:
+    """One digest of one or more of the same day and time zone."""
+    unusual = sorted(
+        (each for part in parts for each in part.unusual),
+        key=lambda e: (e.unusual.ordinary, -e.unusual.series.count, e.unusual.series.camera),
+    )
+    accounts = (each for part in parts for each in part.accounts)
+    return replace(
+        parts[0],
+        unusual=tuple(unusual[:MAX_ANOMALIES]),
+        unusual_more=len(unusual[MAX_ANOMALIES:]) + sum(each.unusual_more for each in parts),
+        compared=max(each.compared for each in parts),
+        classes=add_counts(each.classes for each in parts),
+        cameras=add_counts(each.cameras for each in parts),
+        accounts=tuple(sorted(accounts, key=lambda e: (-e.gap_us, -e.missed_windows, e.camera))),
+    )

@@ -8,13 +8,13 @@ from itertools import chain
 
 from typing_extensions import override
 
-from kilocam.alerts.abilities import CameraAbility
 from kilocam.alerts.types import Alert
 from kilocam.alerts.visibility import visible_alerts
 from kilocam.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, CameraState, RecordedFootage
 from kilocam.ask.coverage import MAX_CAMERAS
 from kilocam.ask.reads.choice import Answer, ReadPurpose, UseReads
 from kilocam.ask.reads.local_reads import LocalReads, ReadSources, add_extents
+from kilocam.ask.reads.types import RecognitionSetup
 from kilocam.core.languages import translate
 from kilocam.core.types.api_model import Nothing
 from kilocam.events import Event, EventFilter, HitCount, ResultPage, RuleHit, SimilarEvent
@@ -63,8 +63,7 @@ class RegionalReadsOpener:
     """Opens the reads of a tenant that has sites; implements `ReadsAcrossSites`."""
 
     def __init__(self, regions: Regions, sources: ReadSources, boxes: StateBoxLookup) -> None:
-        self._regions, self._boxes = regions, boxes
-        self._shared = SharedReads(regions, sources)
+        self._regions, self._shared = regions, SharedReads(regions, sources, boxes)
         self._inquiries = Inquiries(regions, sources.fleet)
 
     async def open(self, caller: Caller) -> LocalReads:
@@ -78,25 +77,42 @@ class RegionalReadsOpener:
         return await self._inquiries.run(caller, purpose, lambda e: use(self._choose(e)), cameras)
 
     def _choose(self, inquiry: Inquiry) -> LocalReads:
-        kind = RegionalReads if inquiry.regions else _ReadsWithSiteSetups
-        return kind(self._shared, self._boxes, inquiry)
+        return (RegionalReads if inquiry.regions else _ReadsWithSiteSetups)(self._shared, inquiry)
 
 
 class _ReadsWithSiteSetups(LocalReads):
     """A site that sends its events here still has its own boxes and models."""
 
-    def __init__(self, shared: SharedReads, boxes: StateBoxLookup, inquiry: Inquiry) -> None:
+    def __init__(self, shared: SharedReads, inquiry: Inquiry) -> None:
         super().__init__(shared.sources, inquiry.caller)
-        self._shared, self._boxes, self._inquiry = shared, boxes, inquiry
+        self._shared, self._inquiry = shared, inquiry
 
     @override
-    async def abilities(self) -> tuple[Sequence[CameraAbility], frozenset[str]]:
-        return await self._shared.abilities.load_quickly(self.caller)
+    async def complete_cameras(self, cameras: Sequence[CameraState]) -> Sequence[CameraState]:
+        """Only its site tells that a camera has no address. Sentences name a region as a group."""
+        placed = [
+            replace(each, region=region.name, groups=(*each.groups, region.name))
+            if (region := self._inquiry.region_of(each.id))
+            else each
+            for each in await self.with_statuses(cameras)
+        ]
+        ids, films = [each.id for each in placed], [each.id for each in placed if not each.is_live]
+        return add_extents(placed, await self._shared.imported.extents(self.caller, ids, films))
 
     @override
-    async def state_boxes(self, camera: str = "") -> Sequence[StateBox]:
-        cameras = [camera] if camera else []
-        return await self._boxes.boxes(self.caller, cameras, awaits_sites=bool(camera))
+    async def recognition_setup(self) -> RecognitionSetup:
+        """Abilities are read at once: a slow site is awaited once, and its last answer is kept."""
+        names = await self.sources.cameras.known_names(self.caller)
+        (abilities, unanswered), boxes = await asyncio.gather(
+            self._shared.abilities.load_quickly(self.caller), self._shared.boxes.boxes(self.caller)
+        )
+        return RecognitionSetup(
+            boxes=boxes, names=names, abilities=abilities, unanswered_cameras=unanswered
+        )
+
+    @override
+    async def present_boxes(self, camera: str) -> Sequence[StateBox]:
+        return await self._shared.boxes.boxes(self.caller, [camera], awaits_sites=True)
 
     @override
     def settle(self) -> list[str]:
@@ -106,8 +122,8 @@ class _ReadsWithSiteSetups(LocalReads):
 class RegionalReads(_ReadsWithSiteSetups):
     """Reads for one request. What a silent region has is left out, or raises 503."""
 
-    def __init__(self, shared: SharedReads, boxes: StateBoxLookup, inquiry: Inquiry) -> None:
-        super().__init__(shared, boxes, inquiry)
+    def __init__(self, shared: SharedReads, inquiry: Inquiry) -> None:
+        super().__init__(shared, inquiry)
         self.events = RegionalSearch(shared.queries, inquiry)
         self._split = CameraSplit(inquiry.regions)
         self._home = self._split.region_of
@@ -147,18 +163,6 @@ class RegionalReads(_ReadsWithSiteSetups):
     @override
     async def find_by_picture(self, upload: PictureUpload) -> tuple[Sequence[SimilarEvent], str]:
         return await self._shared.similarity.find_by_picture(self.caller, upload)
-
-    @override
-    async def complete_cameras(self, cameras: Sequence[CameraState]) -> Sequence[CameraState]:
-        """A region is also a group of its cameras: sentences name it like one."""
-        placed = [
-            replace(each, region=region.name, groups=(*each.groups, region.name))
-            if (region := self._inquiry.region_of(each.id))
-            else each
-            for each in cameras
-        ]
-        ids, films = [each.id for each in cameras], [e.id for e in cameras if not e.is_live]
-        return add_extents(placed, await self._shared.imported.extents(self.caller, ids, films))
 
     @override
     async def drawn_rules(self) -> Sequence[CameraZone]:

@@ -37,6 +37,7 @@ from kilocam.sites.regions.questions.descriptions import SharedDescriptions
 from kilocam.sites.regions.questions.digests import SharedDigests
 from kilocam.sites.regions.questions.queries import SharedQueries
 from kilocam.sites.regions.questions.similar_events import SharedSimilarity
+from kilocam.sites.regions.state_boxes import StateBoxLookup
 from kilocam.sites.regions.zones import AllZones
 
 _Visit = tuple[tuple[str, str], Sequence[Stay]]
@@ -102,8 +103,8 @@ class _Footage:
 class SharedReads:
     """The calls behind the functions of `RegionalReads`."""
 
-    def __init__(self, regions: Regions, sources: ReadSources) -> None:
-        self.sources, cameras = sources, sources.cameras
+    def __init__(self, regions: Regions, sources: ReadSources, boxes: StateBoxLookup) -> None:
+        self.sources, self.boxes, cameras = sources, boxes, sources.cameras
         self.queries = SharedQueries(regions, sources.events, cameras)
         self.descriptions = SharedDescriptions(self.queries, sources.descriptions, cameras)
         self.similarity = SharedSimilarity(self.queries, sources.similarity)

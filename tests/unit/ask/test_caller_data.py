@@ -9,8 +9,8 @@ from testlib.clock import FakeClock
 from kilocam.api.app import PROBLEMS
 from kilocam.api.problems import ProblemTranslator
 from kilocam.ask import ToolRefused, TooManyCalls
+from kilocam.ask.caller_data import CallerData, RequestRules
 from kilocam.ask.reads.local_reads import LocalReads
-from kilocam.ask.reads.permitted_data import PermittedData, RequestRules
 from kilocam.events import EventFilter
 from kilocam.events.errors import DayNotStored
 from kilocam.fleet import Principal, Role
@@ -26,7 +26,7 @@ def bound(sources=None, limit=None, max_reads=80):
     )
     reads = LocalReads(sources or AsyncMock(), Caller(tenant="default", principal=who))
     rules = RequestRules(limit or RateLimit(), ProblemTranslator(PROBLEMS).problem)
-    return PermittedData(reads, rules, lambda _: None, max_reads)
+    return CallerData(reads, rules, lambda _: None, max_reads)
 
 
 async def test_reads_are_narrowed_to_the_permitted_cameras():
