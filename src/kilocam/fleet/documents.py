@@ -2,6 +2,7 @@
 
 import secrets
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from typing import ClassVar, Self, TypeVar
 
 from pydantic import BaseModel, ConfigDict, Field
@@ -79,6 +80,12 @@ class DocumentStore:
         """Replace a document by the result of `edit`; simultaneous changes wait for each other."""
         async with tenant_transaction(self._database, tenant) as transaction:
             return await change_document(transaction, tenant, kind, id_, edit)
+
+    async def change_or(self, tenant: str, default: _D, edit: Callable[[_D], _D]) -> _D:
+        """Like `change`; `default` is stored first if no document has its id."""
+        with suppress(FleetConflict):
+            await self.put(tenant, default, replace=False)
+        return await self.change(tenant, type(default), default.id, edit)
 
     async def remove(self, tenant: str, kind: type[Document], id_: str) -> None:
         """Remove a document if it exists."""

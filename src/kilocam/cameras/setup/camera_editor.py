@@ -1,7 +1,6 @@
 """Adds and changes cameras for a caller, within the networks that it may reach."""
 
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
 from dataclasses import dataclass
 from typing import Annotated
 
@@ -19,7 +18,6 @@ from kilocam.fleet import (
     CameraDetails,
     CameraInput,
     Fleet,
-    FleetConflict,
     InvalidField,
     OptionalName,
     Tags,
@@ -189,11 +187,8 @@ class CameraEditor:
             )
             self.networks.note_change(caller.tenant)
         if described:
-            documents = self.fleet.documents
-            with suppress(FleetConflict):
-                await documents.put(caller.tenant, CameraDetails(id=given.id), replace=False)
-            await documents.change(
-                caller.tenant, CameraDetails, given.id, lambda old: old.replace(**described)
+            await self.fleet.documents.change_or(
+                caller.tenant, CameraDetails(id=given.id), lambda old: old.replace(**described)
             )
         return camera
 

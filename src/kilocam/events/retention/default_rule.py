@@ -1,6 +1,5 @@
 """The default retention and the size limit, which apply to all tenants."""
 
-from contextlib import suppress
 from dataclasses import dataclass
 from typing import Annotated
 
@@ -22,7 +21,7 @@ from kilocam.events.retention.rule_store import (
     size_in_settings,
 )
 from kilocam.events.retention.storage_reports import StorageReport
-from kilocam.fleet import SYSTEM, Fleet, FleetConflict, InvalidField, Role
+from kilocam.fleet import SYSTEM, Fleet, InvalidField, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.reports import ReportReader
@@ -117,10 +116,9 @@ class DefaultRetention:
     async def change(self, caller: Caller, given: ChangeDefaultRetention) -> DefaultRetentionOut:
         """Store the values; the recorders of all machines follow within seconds."""
         await self._check(caller, given)
-        documents = self.fleet.documents
-        with suppress(FleetConflict):
-            await documents.put(SYSTEM, StoredRetentionRule(id=CHOSEN_RULE_ID), replace=False)
-        await documents.change(SYSTEM, StoredRetentionRule, CHOSEN_RULE_ID, given.over)
+        await self.fleet.documents.change_or(
+            SYSTEM, StoredRetentionRule(id=CHOSEN_RULE_ID), given.over
+        )
         return await self.get(caller)
 
     async def _check(self, caller: Caller, given: ChangeDefaultRetention) -> None:

@@ -21,7 +21,6 @@ from kilocam.fleet import (
     CameraChange,
     CameraDetails,
     Fleet,
-    FleetConflict,
     InvalidField,
     OptionalName,
     parse_duration_field,
@@ -149,22 +148,14 @@ class RetentionRules:
     async def _put_values(
         self, tenant: str, id_: str, changes: dict[str, int | None]
     ) -> RetentionValues:
-        documents = self.fleet.documents
-        first = StoredRetentionRule(id=id_, values=RetentionValues(**changes))
-        try:
-            await documents.put(tenant, first, replace=False)
-            values = first.values
-        except FleetConflict:
-            changed = await documents.change(
-                tenant,
-                StoredRetentionRule,
-                id_,
-                lambda old: old.replace(values=old.values.model_copy(update=changes)),
-            )
-            values = changed.values
-        if not values.given:
-            await documents.remove(tenant, StoredRetentionRule, id_)
-        return values
+        rule = await self.fleet.documents.change_or(
+            tenant,
+            StoredRetentionRule(id=id_, values=RetentionValues(**changes)),
+            lambda old: old.replace(values=old.values.model_copy(update=changes)),
+        )
+        if not rule.values.given:
+            await self.fleet.documents.remove(tenant, StoredRetentionRule, id_)
+        return rule.values
 
     async def stored_rules(self, tenant: str) -> dict[str, RetentionValues]:
         """The values of a tenant's cameras and groups, by `camera/ID` and `group/NAME`."""

@@ -2,7 +2,7 @@
 
 Owns: cases, the MP4 files and their copies, share links, the ZIP format with its report,
 signature and verifier.
-Never does: read the footage log; decide who may see a case.
+Never does: read the footage log; decide who may see a case, which `events.cases` does.
 Start reading at: `cases.py`.
 """
 

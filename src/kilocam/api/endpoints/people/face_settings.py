@@ -1,7 +1,6 @@
 """Endpoints that switch faces on for chosen cameras. There is no other way to do that."""
 
 from collections.abc import Callable
-from contextlib import suppress
 from typing import Annotated
 
 from pydantic import Field
@@ -11,9 +10,9 @@ from kilocam.core import format_time, now_us
 from kilocam.core.languages import current_language, translate, use_language
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events.visibility.camera_lookup import CameraLookup, permitted_cameras
-from kilocam.fleet import Fleet, FleetConflict, InvalidField, Role
+from kilocam.fleet import Fleet, InvalidField, Role
 from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.people.types import OWN_SETTINGS, FaceSettings
+from kilocam.fleet.people.types import FaceSettings
 from kilocam.sites.people.copies import SitePeople
 
 _MAX_CAMERAS = 1000
@@ -116,9 +115,7 @@ class FaceSettingEndpoints(EndpointSet):
             who = caller.principal.name or caller.actor
             return after.replace(accepted_by=who, accepted_us=now_us(), sites=before.sites | sites)
 
-        with suppress(FleetConflict):
-            await documents.put(tenant, FaceSettings(), replace=False)
-        await documents.change(tenant, FaceSettings, OWN_SETTINGS, edit)
+        await documents.change_or(tenant, FaceSettings(), edit)
         self._cameras.people.refresh(tenant)
         caller.silent_regions.update(await self._sites.update(tenant))
         return await self.get(caller, InLanguage())

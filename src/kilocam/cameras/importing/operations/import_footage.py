@@ -79,8 +79,8 @@ class FootageImport(ApiModel):
 
 
 @dataclass(frozen=True, slots=True)
-class FootageImporter:
-    """The kind `import_footage`."""
+class ImportSteps:
+    """What imports and shifts work with."""
 
     long: LongCalls
     fleet: Fleet
@@ -88,6 +88,11 @@ class FootageImporter:
     client: ImportClient
     ranges: ImportedRanges
     orders: ImportAnalysisOrders
+
+
+@dataclass(frozen=True, slots=True)
+class FootageImporter(ImportSteps):
+    """The kind `import_footage`."""
 
     def __post_init__(self) -> None:
         self.long.add(OperationKind(IMPORT_KIND, self._step, self._undo))

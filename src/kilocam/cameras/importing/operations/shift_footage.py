@@ -11,12 +11,12 @@ from typing import Annotated
 
 from pydantic import BaseModel, Field
 
-from kilocam.cameras.importing.client import ImportClient
 from kilocam.cameras.importing.errors import NoRoomForImport
 from kilocam.cameras.importing.messages import HostRequest, ImportReport
 from kilocam.cameras.importing.operations.import_footage import (
     FOLLOW_S,
     STORING_SHARE,
+    ImportSteps,
     finish_import,
     refuse_site_camera,
     refuse_while_open,
@@ -33,15 +33,11 @@ from kilocam.core.operations import (
 from kilocam.core.types.api_model import ApiModel, CameraId, Moment
 from kilocam.core.types.operation_kinds import IMPORT_KIND, SHIFT_KIND
 from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US
-from kilocam.events.backfill.import_orders import ImportAnalysisOrders
-from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.events.retention.erased_rows.tables import find_holding_cases
 from kilocam.events.retention.erasure_orders import ErasureOrder, list_cases, refuse_if_held
 from kilocam.events.retention.rule_store import StoredRetentionRule
-from kilocam.fleet import CameraChange, Fleet, FleetNotFound, InvalidField
+from kilocam.fleet import CameraChange, FleetNotFound, InvalidField
 from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.long_calls import LongCalls
-from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.camera_details import CameraDetails
 from kilocam.fleet.rules import RuleTitle, load_rule_titles
 from kilocam.recording.playback import Playback
@@ -90,15 +86,9 @@ class _Progress(BaseModel):
 
 
 @dataclass(frozen=True, slots=True)
-class FootageShifter:
+class FootageShifter(ImportSteps):
     """The operation is final once its trial has passed, and each later step can be repeated."""
 
-    long: LongCalls
-    fleet: Fleet
-    users: UserDirectory
-    client: ImportClient
-    ranges: ImportedRanges
-    orders: ImportAnalysisOrders
     playback: Playback
 
     def __post_init__(self) -> None:
