@@ -40,7 +40,7 @@ from kilocam.core import format_time, now_us
 from kilocam.fleet import Role
 from kilocam.media.codecs import PatternSpec
 from kilocam.media.codecs.pattern_generator import read_frame_number
-from kilocam.sites.calls.identity import CentralCaller
+from kilocam.sites.calls.admission import CentralCaller
 
 STREAM = PatternSpec(bitrate_kbps=1000, strict_cbr=True, seconds=20)
 RATE_KBPS, SLOW_KBPS = 1000, 512

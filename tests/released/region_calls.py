@@ -25,7 +25,7 @@ from tests.released.surface import Json, format_lines, includes, kinds_of
 
 from kilocam.fleet import Role
 from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.sites.calls.identity import CALLER_HEADER, CentralCaller
+from kilocam.sites.calls.admission import CALLER_HEADER, CentralCaller
 from kilocam.sites.tunnel import PROTOCOL, TUNNEL_PATH
 
 FILE = Path(__file__).with_name("region_calls.json")

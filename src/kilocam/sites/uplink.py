@@ -1,4 +1,4 @@
-"""Sends a site's status, events and footage to the central server.
+"""Sends a site's events and footage to the central server.
 
 Footage is written to a file first and uploaded in parts, so a broken connection costs one part at
 most. Requested footage goes before automatic uploads.
@@ -6,19 +6,17 @@ most. Requested footage goes before automatic uploads.
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
 from pathlib import Path
-from typing import Protocol, Self
+from typing import Self
 from uuid import uuid4
 
-from kilocam.alerts.outputs.errors import OutputRefused, RemoteDiskFull
+from kilocam.alerts.outputs.errors import OutputRefused
 from kilocam.alerts.outputs.interfaces import OutgoingEvent
-from kilocam.core import KilocamError, RetryDelay, now_us
+from kilocam.core import KilocamError, now_us
 from kilocam.core.cache import Cache
 from kilocam.core.failures import LastingFailure
-from kilocam.core.settings import EdgeSettings
 from kilocam.events.imported_ranges import ImportedRange
 from kilocam.events.kinds.event_attributes import ATTRIBUTES
 from kilocam.recording.log import MAX_CLOCK_AHEAD_US, FootageLocked
@@ -26,10 +24,8 @@ from kilocam.recording.log.scratch_key import ScratchKey
 from kilocam.sites.central_client import CentralClient, UnknownCall
 
 _log = logging.getLogger(__name__)
-REPORT_S, ACCOUNT_S = 5.0, 60.0
 _TUNNEL_POLL_S, _BUSY_POLL_S = 1.0, 0.2
 _BUSY_BYTES_PER_S = 16_000
-AGAIN_S = 2.0
 _LEAD_US = 2_000_000
 _LONGEST_US = 120_000_000
 """Maximum footage of one event; for longer events the time around the best picture."""
@@ -44,9 +40,9 @@ ReadRecords = Callable[[str, int, int], Iterator[bytes]]
 """Yields a camera's footage of [from, to) as records of the log; blocking."""
 
 
-def _report_loss(operation: str, error: KilocamError) -> None:
+def _report_loss(task: str, error: KilocamError) -> None:
     """Something is left out and not tried again, so Health shows it for a while."""
-    failure = LastingFailure("task_failing", "sites", operation, after_s=0)
+    failure = LastingFailure("task_failing", "sites", task, after_s=0)
     failure.report(str(error), valid_s=_LOSS_SHOWN_S)
 
 
@@ -278,169 +274,3 @@ class CentralFootageOutput(_CentralOutput):
             max(item.start_us - _LEAD_US, item.best_us - _LONGEST_US // 2),
             min(item.end_us + _LEAD_US, item.best_us + _LONGEST_US // 2),
         )
-
-
-class SiteStatusSource(Protocol):
-    """The status of a site."""
-
-    async def cameras(self) -> Sequence[Mapping[str, object]]:
-        """The status of each camera, as `/v1/site/report` expects it."""
-        ...
-
-    async def account(self, central: CentralClient, file: Path) -> None:
-        """Report new footage and analysis to the central server; raises as `CentralClient.post`."""
-        ...
-
-
-@dataclass(slots=True)
-class _FootageRequest:
-    """Footage requested by the central server."""
-
-    id: str
-    camera: str
-    start_us: int
-    end_us: int
-    upload: FootageUpload
-    ended: bool = False
-    problem: str = ""
-
-    def progress(self) -> dict[str, object]:
-        """The progress, as the central server expects it."""
-        return {
-            "id": self.id,
-            "come": self.upload.have,
-            "size": self.upload.size,
-            "ended": self.ended,
-            "problem": self.problem,
-        }
-
-
-def _retry_delay(operation: str, *, is_reported: bool = True) -> RetryDelay:
-    return RetryDelay(_log, operation, first_s=AGAIN_S, longest_s=AGAIN_S, is_reported=is_reported)
-
-
-class SiteSync:
-    """Reports the site's status to the central server, and uploads requested footage one by one.
-
-    Attributes:
-        masks_are_reported: set while the central server knows the current cameras and masks.
-        may_upload: set while it does and no requested footage waits.
-        problem: why a report or an upload fails; empty if none does.
-    """
-
-    def __init__(
-        self,
-        central: CentralClient,
-        status_source: SiteStatusSource,
-        records: ReadRecords,
-        folder: Path,
-        machine: str,
-        *,
-        settings: EdgeSettings | None = None,
-    ) -> None:
-        self._settings = settings or EdgeSettings()
-        self._central = central
-        self._status_source = status_source
-        self._records = records
-        self._folder = folder
-        self._machine = machine
-        self._requests: dict[str, _FootageRequest] = {}
-        self._news = asyncio.Event()
-        self.masks_are_reported = asyncio.Event()
-        self.may_upload = asyncio.Event()
-        self.problem = ""
-        self._report_retry = _retry_delay("reporting cameras", is_reported=False)
-
-    @property
-    def link_problem(self) -> str:
-        """Why the central server gets no reports; empty if it does."""
-        return self._report_retry.problem
-
-    async def run(self) -> None:
-        """Run without end."""
-        async with asyncio.TaskGroup() as group:
-            group.create_task(self._repeat(self._report_retry, self._report, REPORT_S))
-            if self._settings.events == "send":
-                retry = _retry_delay("reporting footage to the central server")
-                group.create_task(self._repeat(retry, self._account, ACCOUNT_S))
-            retry = _retry_delay("sending footage to the central server")
-            group.create_task(self._repeat(retry, self._fetch_requested_footage, 0.0))
-
-    async def _repeat(
-        self, retry: RetryDelay, step: Callable[[], Awaitable[None]], every_s: float
-    ) -> None:
-        while True:
-            try:
-                await step()
-            except (KilocamError, OSError) as error:
-                wait_s = retry.failed(error)
-                self.problem = retry.problem
-                # A refused request will be refused again, so do not repeat it quickly.
-                await asyncio.sleep(
-                    max(wait_s, every_s) if isinstance(error, OutputRefused) else wait_s
-                )
-            else:
-                if self.problem == retry.problem:
-                    self.problem = ""
-                retry.succeeded()
-                await asyncio.sleep(every_s)
-
-    async def _report(self) -> None:
-        """Report cameras and footage requests; receive new requests."""
-        progress = [request.progress() for request in self._requests.values()]
-        report = {
-            "machine": self._machine,
-            "cameras": await self._status_source.cameras(),
-            "orders": progress,
-            # Not the defaults: an older central server refuses fields that it does not know.
-            **self._settings.model_dump(include={"allow", "events"}, exclude_defaults=True),
-        }
-        # The central server would show areas whose masks it does not know yet.
-        self.masks_are_reported.clear()
-        self.may_upload.clear()
-        answer = await self._central.post("/v1/site/report", report)
-        self.masks_are_reported.set()
-        for request in progress:
-            if request["ended"]:
-                self._requests.pop(str(request["id"]), None)
-        for id_ in self._requests.keys() - {each["id"] for each in answer["orders"]}:
-            self._requests.pop(id_).upload.is_cancelled = True
-        for new in answer["orders"]:
-            if new["id"] not in self._requests:
-                self._requests[new["id"]] = _FootageRequest(
-                    **new, upload=FootageUpload(self._folder / "order")
-                )
-                self._news.set()
-        if not self._requests:
-            self.may_upload.set()
-
-    async def _account(self) -> None:
-        await self.masks_are_reported.wait()  # a link that is down is one problem, not two
-        await self._status_source.account(self._central, self._folder / "account")
-
-    async def _fetch_requested_footage(self) -> None:
-        await self._news.wait()
-        request = next((request for request in self._requests.values() if not request.ended), None)
-        if request is None:
-            self._news.clear()
-            return
-        try:
-            await self._send_footage(request)
-        except (RemoteDiskFull, OutputRefused) as error:
-            request.problem = str(error)
-        except OSError as error:
-            request.problem = f"the site cannot prepare the footage: {error.strerror or error}"
-        request.ended = True
-        await self._report()  # a user is waiting
-
-    async def _send_footage(self, request: _FootageRequest) -> None:
-        if self._settings.events == "stay":
-            request.problem = 'footage stays at the site (edge.events = "stay"): play it instead'
-            return
-        upload = request.upload
-        if not upload.size:
-            records = self._records(request.camera, request.start_us, request.end_us)
-            await asyncio.to_thread(upload.write, records)
-        if not upload.size:
-            request.problem = "the site has no footage of that time"
-        await upload.send(self._central)

@@ -10,7 +10,7 @@ from tests.integration.api.test_permissions import EXPECTED, USERS, build_reques
 
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access.caller import Caller
-from kilocam.sites.calls.identity import CentralCaller
+from kilocam.sites.calls.admission import CentralCaller
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.full]
 AT_NAMED_SITE = {"add_camera", "discover_cameras", "probe_camera", "find_streams"}

@@ -18,7 +18,7 @@ from websockets.asyncio.client import connect
 from kilocam.api.routes import websocket
 from kilocam.core import CameraKey, format_time
 from kilocam.recording.playback import LiveFragment, LiveInit
-from kilocam.run.roles.edge import LocalSiteStatus
+from kilocam.run.roles.edge import site_status
 
 pytestmark = pytest.mark.asyncio
 HERE, THERE = "/v1/cameras/north-gate", "/v1/cameras/gate"
@@ -218,7 +218,7 @@ async def test_footage_at_the_centre_plays_beside_a_site_and_without_it(postgres
 @pytest.mark.full
 async def test_camera_that_is_switched_off_at_its_site_is_off_here(linked):
     site = linked.sites["north"]
-    status = LocalSiteStatus(site.api.installation, site.api.stores.database, None, "0" * 32)
+    status = site_status(site.api.installation, site.api.stores.database, None, "0" * 32)
     for enabled in (False, True):
         ok(await linked.centre.admin().patch(HERE, json={"enabled": enabled}))
         await site.report(cameras=await status.cameras())

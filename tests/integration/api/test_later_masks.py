@@ -8,7 +8,7 @@ from tests.fakes.whole_api import GATE, ok
 from kilocam.alerts.outputs.interfaces import BEGINNING
 from kilocam.events import EnrichmentStore, WindowWriter
 from kilocam.events.store.faces import EventFaceStore
-from kilocam.run.roles.edge import SiteEventSource
+from kilocam.sites.event_deliveries import SiteEventSource
 
 READ_AT = [(0.975, 0.5, 0.02, 0.01), (0.975, 0.005, 0.02, 0.01)]
 """Far from the best picture."""

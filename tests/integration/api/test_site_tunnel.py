@@ -19,7 +19,7 @@ from kilocam.fleet import SYSTEM, Principal, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.access.rate_limit import RateLimit
-from kilocam.sites.calls.identity import CentralCaller
+from kilocam.sites.calls.admission import CentralCaller
 from kilocam.sites.calls.links import SiteLinks, SiteSilent
 from kilocam.sites.tunnel_dialler import TunnelDialler
 

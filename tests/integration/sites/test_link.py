@@ -22,7 +22,7 @@ from kilocam.core.settings import EdgeSettings
 from kilocam.core.units import HOUR_US
 from kilocam.sites import link_health
 from kilocam.sites.central_client import CentralClient
-from kilocam.sites.uplink import SiteSync
+from kilocam.sites.site_sync import SiteSync
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 NOW = datetime.now(UTC)

@@ -15,7 +15,8 @@ from kilocam.alerts.outputs.interfaces import OutgoingEvent
 from kilocam.core import SystemClock, now_us
 from kilocam.core.settings import EdgeSettings
 from kilocam.sites.central_client import CentralClient, UnknownCall
-from kilocam.sites.uplink import CentralEventOutput, CentralFootageOutput, SiteSync
+from kilocam.sites.site_sync import SiteSync
+from kilocam.sites.uplink import CentralEventOutput, CentralFootageOutput
 
 S = 1_000_000
 

@@ -3,7 +3,6 @@
 import asyncio
 import logging
 import secrets
-import time
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
@@ -17,9 +16,8 @@ from kilocam.core import KilocamError
 from kilocam.fleet import Role, Unauthenticated
 from kilocam.fleet.access.caller import Caller
 from kilocam.sites.calls.links import SiteLinks
-from kilocam.sites.tunnel import HEARTBEAT_S, HELLO_S, PROTOCOL, TUNNEL_PATH, Tunnel
+from kilocam.sites.tunnel import HELLO_S, PROTOCOL, TUNNEL_PATH, Tunnel
 
-_CHECK_S = 0.5
 _log = logging.getLogger(__name__)
 
 
@@ -61,26 +59,12 @@ class TunnelRoute(RouteSet):
 
     async def _carry(self, socket: WebSocket, caller: Caller) -> None:
         tunnel = Tunnel(socket.send_bytes, partial(_receive, socket))
+        check_token = partial(self._identity.check_session, socket)
         try:
-            with self._links.attach(caller.tenant, caller.principal.name, tunnel) as is_current:
-                await tunnel.run(self._ping(tunnel, is_current), self._check_token(socket))
+            await self._links.carry(caller, tunnel, self._server_count, check_token)
         except Unauthenticated:
             await self._links.directory.reload(caller.tenant)
             raise
-
-    async def _ping(self, tunnel: Tunnel, is_current: Callable[[], bool]) -> None:
-        told, due_s = 0, 0.0
-        while is_current():
-            count = self._server_count()
-            if count != told or time.monotonic() >= due_s:
-                tunnel.ping(count)
-                told, due_s = count, time.monotonic() + HEARTBEAT_S
-            await asyncio.sleep(_CHECK_S)
-
-    async def _check_token(self, socket: WebSocket) -> None:
-        while True:
-            await asyncio.sleep(_CHECK_S)
-            await self._identity.check_session(socket)
 
 
 async def _receive(socket: WebSocket) -> bytes:

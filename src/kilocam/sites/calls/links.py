@@ -3,8 +3,15 @@
 import asyncio
 import re
 import time
-from collections.abc import AsyncIterator, Callable, Collection, Iterator, Mapping, Sequence
-from contextlib import asynccontextmanager, closing, contextmanager, suppress
+from collections.abc import (
+    AsyncIterator,
+    Awaitable,
+    Callable,
+    Collection,
+    Mapping,
+    Sequence,
+)
+from contextlib import asynccontextmanager, closing, suppress
 from urllib.parse import unquote
 
 import httpx2
@@ -17,12 +24,13 @@ from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
 from kilocam.fleet.privacy import SWITCH_NAMES, load_privacy_switches
 from kilocam.recording.types.sub_streams import camera_of
-from kilocam.sites.calls.identity import CALLER_HEADER, CentralCaller
+from kilocam.sites.calls.admission import CALLER_HEADER, CentralCaller
 from kilocam.sites.calls.tunnel_http import HttpExchange, SiteSilent, open_websocket
-from kilocam.sites.tunnel import MAX_STREAMS, Tunnel, TunnelStream
+from kilocam.sites.tunnel import HEARTBEAT_S, MAX_STREAMS, Tunnel, TunnelStream
 
 __all__ = ["LinkedSite", "SiteLinks", "SiteSilent"]
 
+_CHECK_S = 0.5
 _REDIAL_S = 2.0
 """A request waits this long for a tunnel that is expected."""
 _EXPECTED_S = 10.0
@@ -67,14 +75,34 @@ class SiteLinks:
         tunnel = self._tunnels.get((site.tenant, site.name))
         return tunnel is not None and not tunnel.is_closed
 
-    @contextmanager
-    def attach(self, tenant: str, site: str, tunnel: Tunnel) -> Iterator[Callable[[], bool]]:
-        """Use a tunnel during the block; yields a test that fails once a newer one replaces it."""
-        key = tenant, site
+    async def carry(
+        self,
+        site: Caller,
+        tunnel: Tunnel,
+        server_count: Callable[[], int],
+        check_token: Callable[[], Awaitable[None]],
+    ) -> None:
+        """Use a site's tunnel until it fails, a newer one replaces it, or `check_token` raises."""
+        key = site.tenant, site.principal.name
+
+        async def ping() -> None:
+            told, due_s = 0, 0.0
+            while self._tunnels.get(key) is tunnel:
+                count = server_count()
+                if count != told or time.monotonic() >= due_s:
+                    tunnel.ping(count)
+                    told, due_s = count, time.monotonic() + HEARTBEAT_S
+                await asyncio.sleep(_CHECK_S)
+
+        async def watch_token() -> None:
+            while True:
+                await asyncio.sleep(_CHECK_S)
+                await check_token()
+
         self._tunnels[key] = tunnel
         self._attached.set()
         try:
-            yield lambda: self._tunnels.get(key) is tunnel
+            await tunnel.run(ping(), watch_token())
         finally:
             if self._tunnels.get(key) is tunnel:
                 del self._tunnels[key]

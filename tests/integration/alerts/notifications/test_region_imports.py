@@ -11,7 +11,7 @@ from tests.integration.alerts.notifications.test_imported_footage import ask
 from kilocam.core import format_time, parse_time
 from kilocam.core.units import DAY_US
 from kilocam.run.installation.archives import open_archive
-from kilocam.run.roles.edge import LocalSiteStatus
+from kilocam.run.roles.edge import site_status
 
 pytestmark = pytest.mark.asyncio
 
@@ -22,7 +22,7 @@ async def test_question_about_a_film_needs_no_date(postgres, tmp_path, ten_secon
         stores, archive = shop.api.stores, open_archive(shop.api.installation)
         await stores.fleet.remove_camera("default", "gate", actor="test")
         await stores.fleet.ensure_camera("default", "gate", actor="test")
-        status = LocalSiteStatus(shop.api.installation, stores.database, archive, str(uuid4()))
+        status = site_status(shop.api.installation, stores.database, archive, str(uuid4()))
         await shop.report(cameras=await status.cameras())
         await note_import(stores.database, GATE, T0)
         await store_event(stores.database, GATE, T0)

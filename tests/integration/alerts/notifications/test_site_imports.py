@@ -16,8 +16,9 @@ from kilocam.alerts.outputs.interfaces import BEGINNING
 from kilocam.core import SystemClock, now_us
 from kilocam.recording.log.file_names import list_names
 from kilocam.run.installation.archives import open_archive
-from kilocam.run.roles.edge import LocalSiteStatus, SiteEventSource
+from kilocam.run.roles.edge import site_status
 from kilocam.sites.central_client import CentralClient, UnknownCall
+from kilocam.sites.event_deliveries import SiteEventSource
 from kilocam.sites.import_reports import ImportReporter
 from kilocam.sites.uplink import CentralEventOutput
 
@@ -31,7 +32,7 @@ async def test_central_server_answers_about_a_film_in_silence(postgres, tmp_path
         await put_rules(ida, dogs={"classes": ["dog"]})
         await stores.fleet.remove_camera("default", "gate", actor="test")
         await stores.fleet.ensure_camera("default", "gate", actor="test")
-        status = LocalSiteStatus(shop.api.installation, stores.database, archive, str(uuid4()))
+        status = site_status(shop.api.installation, stores.database, archive, str(uuid4()))
         await shop.report(cameras=await status.cameras())
         await note_import(stores.database, GATE, T0)
         await film(shop.api, track("dog", 0, [0.2, 0.3, 0.4, 0.5, 0.6]))

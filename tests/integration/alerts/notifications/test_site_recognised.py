@@ -34,10 +34,10 @@ from kilocam.events.kinds.state_boxes import BoxState, PresentState, StateExampl
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.events.store.enrichments import SoundStore
 from kilocam.fleet.people.types import CENTRAL_SETTINGS
-from kilocam.run.roles.edge import SiteEventSource
 from kilocam.sites.calls import region_calls as regions
+from kilocam.sites.event_deliveries import SiteEventSource
 from kilocam.sites.regions import site_setups
-from kilocam.sites.state_reports import StateReporter
+from kilocam.sites.site_sync import StateReporter
 
 __all__ = ["missing_models"]
 pytestmark = pytest.mark.asyncio

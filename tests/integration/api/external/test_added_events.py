@@ -9,7 +9,7 @@ from tests.fakes.whole_api import SPAN, T0, S, ok, refused_field
 from kilocam.alerts.outputs.interfaces import BEGINNING
 from kilocam.alerts.outputs.sources import EventChangeSource
 from kilocam.core import format_time, now_us
-from kilocam.run.roles.edge import SiteEventSource
+from kilocam.sites.event_deliveries import SiteEventSource
 
 pytestmark = pytest.mark.asyncio
 TILL = {"camera": "gate", "class": "till", "start": SPAN["from"], "text": "Refund\nreceipt 4711"}

@@ -19,9 +19,9 @@ from kilocam.alerts.outputs.interfaces import BEGINNING
 from kilocam.core.settings import EdgeSettings
 from kilocam.fleet import CameraInput
 from kilocam.fleet.people.store import PeopleStore
-from kilocam.run.roles.edge import SiteEventSource
 from kilocam.sites.calls import links
 from kilocam.sites.calls import region_calls as regions
+from kilocam.sites.event_deliveries import SiteEventSource
 from kilocam.sites.people import copies
 from kilocam.sites.people.central_link import GONE_US, CentralLinkWatch
 

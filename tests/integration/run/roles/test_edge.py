@@ -7,7 +7,7 @@ from tests.fakes.linked_sites import linked_sites
 from tests.fakes.whole_api import ok
 
 from kilocam.recording.log import Archive
-from kilocam.run.roles.edge import LocalSiteStatus
+from kilocam.run.roles.edge import site_status
 
 pytestmark = pytest.mark.asyncio
 
@@ -18,7 +18,7 @@ async def test_last_camera_of_a_site_leaves_the_central_server(postgres, tmp_pat
     async with linked_sites(postgres, tmp_path, footage, north={"allow": allow}) as linked:
         north = linked.sites["north"]
         admin, database = north.api.admin(), north.api.stores.database
-        status = LocalSiteStatus(north.api.installation, database, Archive([]), str(uuid4()))
+        status = site_status(north.api.installation, database, Archive([]), str(uuid4()))
 
         async def shown() -> list[str]:
             await north.report(cameras=await status.cameras())

@@ -14,7 +14,7 @@ from kilocam.core.database import TenantDatabase
 from kilocam.core.settings import Settings
 from kilocam.recording.log import Archive
 from kilocam.run.installation.installation import Installation
-from kilocam.run.roles.edge import LocalSiteStatus
+from kilocam.run.roles.edge import site_status
 from kilocam.sites.central_client import CentralClient
 
 
@@ -47,7 +47,7 @@ class Refusing:
 def test_refused_upload_with_wrong_times_is_made_again(tmp_path: Path) -> None:
     log, home = Log(), Installation(DataDir(tmp_path), Settings())
     machine = "5bd3a3a4-42a1-4d51-9d5c-3b1d3ba11e6c"
-    site = LocalSiteStatus(home, cast("TenantDatabase", None), cast("Archive", log), machine)
+    site = site_status(home, cast("TenantDatabase", None), cast("Archive", log), machine)
     site.residency.sends_from_us = AsyncMock(return_value=0)
     for tries in (1, 2):
         with pytest.raises(OutputRefused):
