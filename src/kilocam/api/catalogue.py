@@ -15,7 +15,7 @@ from collections.abc import (
     Sequence,
 )
 from dataclasses import dataclass, replace
-from typing import Annotated, Any, Generic, Required, TypedDict, TypeVar, Unpack, get_type_hints
+from typing import Annotated, Any, Generic, TypeVar, get_type_hints
 
 from pydantic import BaseModel, Field
 from pydantic.fields import FieldInfo
@@ -79,9 +79,9 @@ In = TypeVar("In", bound=BaseModel)
 Out = TypeVar("Out")
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Endpoint(Generic[In, Out]):
-    """An endpoint of the API.
+@dataclass(frozen=True, kw_only=True)
+class _Terms:
+    """What an endpoint says about itself. `Any`: its output.
 
     Attributes:
         name: Such as `list_cameras`; the id in REST and MCP.
@@ -91,8 +91,6 @@ class Endpoint(Generic[In, Out]):
         reach: For which cameras the caller needs it.
         runs: Which server answers if a site is concerned.
         takes_region: REST narrows it to one site with `?region=`.
-        takes, gives: Types of input and output; `BinaryAnswer` if the output is not JSON.
-        call: The function.
         status: HTTP status of success.
         media_type: The media type of a `BinaryAnswer`.
         in_system: Whether it also works in the tenant `SYSTEM`.
@@ -108,9 +106,6 @@ class Endpoint(Generic[In, Out]):
         streams_body: The field `body` is a `BodyStream`, and the endpoint limits its size.
         location: The header `Location` of the created object.
         subject: The name of what the input only identifies, for the audit log.
-        stream: Like `call`, as server-sent events for slow endpoints: pairs of a name and JSON,
-            with the answer last. It is cancelled if the client disconnects.
-        begin: In place of `call` for `Prefer: respond-async`; see `LongCalls.starter`.
         gives_status: Another type of output, the state of operations, with its own media type.
     """
 
@@ -122,9 +117,6 @@ class Endpoint(Generic[In, Out]):
     reach: Reach = Reach.TENANT
     runs: Runs = "here"
     takes_region: bool = False
-    takes: type[In]
-    gives: type[Out]
-    call: Callable[[Caller, In], Awaitable[Out]]
     status: int = 200
     media_type: str = "application/json"
     in_system: bool = False
@@ -137,11 +129,28 @@ class Endpoint(Generic[In, Out]):
     accepts: tuple[str, ...] = ()
     body_bytes: int = MAX_BODY_BYTES
     streams_body: bool = False
-    location: Callable[[Out], str] | None = None
-    subject: Callable[[Out], str] | None = None
+    location: Callable[[Any], str] | None = None
+    subject: Callable[[Any], str] | None = None
+    gives_status: type[BaseModel] | None = None
+
+
+@dataclass(frozen=True, kw_only=True)
+class Endpoint(_Terms, Generic[In, Out]):
+    """An endpoint of the API.
+
+    Attributes:
+        takes, gives: Types of input and output; `BinaryAnswer` if the output is not JSON.
+        call: The function.
+        stream: Like `call`, as server-sent events for slow endpoints: pairs of a name and JSON,
+            with the answer last. It is cancelled if the client disconnects.
+        begin: In place of `call` for `Prefer: respond-async`; see `LongCalls.starter`.
+    """
+
+    takes: type[In]
+    gives: type[Out]
+    call: Callable[[Caller, In], Awaitable[Out]]
     stream: Callable[[Caller, In], AsyncGenerator[tuple[str, str], None]] | None = None
     begin: Callable[[Caller, In], Awaitable[BaseModel]] | None = None
-    gives_status: type[BaseModel] | None = None
 
     def authorise(self, caller: Caller, given: Mapping[str, object]) -> Caller:
         """The caller with its role for this input; raises if it may not call the endpoint."""
@@ -213,53 +222,29 @@ class Catalogue:
         return iter(self._endpoints.values())
 
 
-class _Declaration(TypedDict, total=False):
-    """Fields of an `Endpoint`. `Any` is the method's object or result, unknown to a decorator."""
-
-    name: Required[str]
-    summary: Required[str]
-    method: Required[str]
-    path: Required[str]
-    needs: Required[Role]
-    reach: Reach
-    runs: Runs
-    takes_region: bool
-    takes: type[BaseModel]
-    gives: type
-    status: int
-    media_type: str
-    in_system: bool
-    tool: bool
-    writes: bool
-    repeats: bool
-    needs_body: bool
-    in_header: tuple[str, ...]
-    accepts: tuple[str, ...]
-    body_bytes: int
-    streams_body: bool
-    audits_itself: bool
-    location: Callable[[Any], str]
-    subject: Callable[[Any], str]
-    stream: Callable[[Any], Callable[..., AsyncGenerator[tuple[str, str], None]]]
-    begin: Callable[[Any], Callable[..., Awaitable[BaseModel]] | None]
-    gives_status: type[BaseModel]
-
-
 _Method = TypeVar("_Method", bound=Callable[[Any, Caller, Any], Awaitable[object]])
 
 
-def endpoint(**fields: Unpack[_Declaration]) -> Callable[[_Method], _Method]:
-    """Declare a method of an `EndpointSet` as the `call` of an `Endpoint`.
+@dataclass(frozen=True, kw_only=True)
+class _Declaration(_Terms):
+    """Declares a method of an `EndpointSet` as the `call` of an `Endpoint`.
 
     `takes` and `gives` default to the method's types. `begin` and `stream` get the method's object,
-    and return the function.
+    and return the function. `Any` is that object, which a decorator does not know.
     """
 
-    def declare(method: _Method) -> _Method:
+    takes: type[BaseModel] | None = None
+    gives: type | None = None
+    stream: Callable[[Any], Callable[..., AsyncGenerator[tuple[str, str], None]]] | None = None
+    begin: Callable[[Any], Callable[..., Awaitable[BaseModel]] | None] | None = None
+
+    def __call__(self, method: _Method) -> _Method:
+        fields = {name: value for name, value in vars(self).items() if value is not None}
         vars(method).setdefault("declarations", []).insert(0, fields)
         return method
 
-    return declare
+
+endpoint = _Declaration
 
 
 class EndpointSet:

@@ -125,25 +125,21 @@ def add_endpoint_routes(app: FastAPI, endpoints: Iterable[_Endpoint]) -> None:
 
 def _other_responses(endpoint: _Endpoint) -> dict[int | str, dict[str, Any]]:
     """OpenAPI description of all answers beside the usual JSON."""
-    found = _other_content(endpoint)
+    content: dict[str, Any] = {}
+    if endpoint.gives is BinaryAnswer:
+        is_text = endpoint.media_type.endswith("mpegurl")  # a playlist
+        file = {"type": "string"} | ({} if is_text else {"format": "binary"})
+        content[endpoint.media_type] = {"schema": file}
+    elif endpoint.stream is not None:
+        content |= SSE_CONTENT["content"]
     if endpoint.gives_status:
-        content = found.get(endpoint.status, {}).get("content", {})
-        found[endpoint.status] = {"content": content | status_content(endpoint.gives_status)}
+        content |= status_content(endpoint.gives_status)
+    found: dict[int | str, dict[str, Any]] = (
+        {endpoint.status: {"content": content}} if content else {}
+    )
     if endpoint.begin and endpoint.gives is not OperationStatus:
         found[202] = {"content": status_content(OperationStatus)}
     return found
-
-
-def _other_content(endpoint: _Endpoint) -> dict[int | str, dict[str, Any]]:
-    """OpenAPI description of answers that are not JSON."""
-    if endpoint.gives is BinaryAnswer:
-        file = {"type": "string"}
-        if not endpoint.media_type.endswith("mpegurl"):  # a playlist is text
-            file["format"] = "binary"
-        return {endpoint.status: {"content": {endpoint.media_type: {"schema": file}}}}
-    if endpoint.stream is not None:
-        return {endpoint.status: SSE_CONTENT}
-    return {}
 
 
 def _other_body(endpoint: _Endpoint) -> dict[str, Any] | None:

@@ -13,8 +13,7 @@ from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import CENTRAL, Regions
-from kilocam.sites.calls.region_ids import central_id, locate
+from kilocam.sites.calls.region_calls import CENTRAL, Regions, central_id, locate
 from kilocam.sites.forwarding.dispatcher import Functions
 from kilocam.sites.forwarding.operations import begin_operation, central_status, key_header
 from kilocam.sites.forwarding.site_calls import AnyEndpoint, SiteCalls

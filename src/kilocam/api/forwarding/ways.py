@@ -6,7 +6,6 @@ from kilocam.api.forwarding.cases import RegionCases
 from kilocam.api.forwarding.footage import SiteFootage
 from kilocam.api.forwarding.rules import SiteRules
 from kilocam.api.forwarding.setup import SiteCameraSetup
-from kilocam.api.sse import ListenerLimit
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import SiteCameras
 from kilocam.recording.playback import MediaUrlKeys
@@ -14,8 +13,6 @@ from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.forwarding.dispatcher import Dispatcher
 from kilocam.sites.forwarding.operations import RegionOperations
 from kilocam.sites.forwarding.site_calls import SiteCalls
-
-_MAX_FOLLOWERS = 50
 
 
 def make_dispatcher(
@@ -27,7 +24,6 @@ def make_dispatcher(
     by_camera, own = dispatcher.by_camera, dispatcher.own
     footage, rules = SiteFootage(calls, cameras, keys), SiteRules(calls, own)
     setup, cases = SiteCameraSetup(calls, site_cameras, own), RegionCases(calls, regions)
-    followers = ListenerLimit("operations of regions", _MAX_FOLLOWERS)
     dispatcher.ways |= {
         "media": by_camera(footage.media),
         "footage_ranges": by_camera(footage.ranges),
@@ -44,7 +40,7 @@ def make_dispatcher(
         "camera_restoration": by_camera(setup.restore),
         "case": cases.one,
         "case_list": cases.case_list,
-        "operation": RegionOperations(calls, regions, followers.count).way,
+        "operation": RegionOperations(calls, regions).way,
         "operation_list": cases.operation_list,
     }
     return dispatcher

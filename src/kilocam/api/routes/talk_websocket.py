@@ -24,8 +24,8 @@ from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.access.problem import Problem
+from kilocam.sites.forwarding.live import SiteSpeaker, open_site_speaker
 from kilocam.sites.forwarding.site_calls import SiteCalls
-from kilocam.sites.forwarding.talk import SiteSpeaker, open_site_speaker
 
 MAX_TALK_S = 120.0
 """A stuck key must not leave a microphone on."""

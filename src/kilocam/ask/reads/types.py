@@ -58,6 +58,11 @@ class AnalysisCoverage:
     missing_windows: tuple[Span, ...] = ()
     """Times without a stored window; their footage waits for analysis, or was never offered."""
 
+    @property
+    def camera(self) -> str:
+        """Its id."""
+        return self.windows.camera
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CameraRule:

@@ -6,8 +6,9 @@ Every Kilocam shares the same functions under the same names. `region_route` is 
 import asyncio
 import json
 import logging
+import re
 from collections.abc import Awaitable, Callable, Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any, Generic, TypeVar
 
@@ -15,7 +16,7 @@ from pydantic import BaseModel, Field, TypeAdapter
 
 from kilocam.core import KilocamError
 from kilocam.core.background import cancel_tasks
-from kilocam.fleet import Role
+from kilocam.fleet import Fleet, InvalidField, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.camera_ids import from_site, to_site
@@ -36,6 +37,8 @@ In = TypeVar("In")
 Out = TypeVar("Out")
 Merge = Callable[[dict[str, Out], Sequence[LinkedSite]], Out]
 """Makes one answer of those by region. It also gets the asked regions, of which some are silent."""
+_ID = re.compile(r"[0-9a-f-]{1,36}")
+_Given = TypeVar("_Given", bound=BaseModel)
 
 
 class _RegionProblem(BaseModel):
@@ -228,3 +231,38 @@ def _checked_times(members: dict[str, object]) -> dict[str, object]:
 
 def _silent(site: LinkedSite, what: str = "did not answer: try again later") -> Problem:
     return Problem(503, "unavailable", f"region {site.name} {what}", silent_regions=[site.name])
+
+
+def central_id(region: str, id_: object) -> str:
+    """The case or operation `3f…` of the region `north` is `north.3f…` at this server.
+
+    The id becomes part of links, so a malformed one is replaced.
+    """
+    return f"{region}.{id_ if _ID.fullmatch(str(id_)) else '-'}"
+
+
+async def locate(
+    regions: Regions, caller: Caller, given: _Given
+) -> tuple[LinkedSite | None, _Given]:
+    """The region that the `id` of an input names, and the input for it; None: this server."""
+    name, _, id_ = dict(given)["id"].partition(".")
+    if _ID.fullmatch(id_):
+        for site in await regions.concerned(caller):
+            if site.name == name:
+                return site, given.model_copy(update={"id": id_})
+    return None, given
+
+
+async def narrow_to_region(links: SiteLinks, fleet: Fleet, caller: Caller, region: str) -> Caller:
+    """For `?region=`: the caller with only its cameras at a site, or at `CENTRAL`."""
+    principal = caller.principal
+    by_site = {site.name: site.cameras for site in await links.sites(caller.tenant)}
+    if region == CENTRAL:
+        every = frozenset(each.id for each in await fleet.camera_names(caller.tenant))
+        cameras = every.difference(*by_site.values())
+    elif region in by_site and (principal.cameras is None or principal.cameras & by_site[region]):
+        cameras = by_site[region]
+    else:
+        raise InvalidField("region", f"there is no region {region!r}: `GET /v1/sites` lists them")
+    permitted = frozenset(filter(principal.sees, cameras))
+    return replace(caller, principal=replace(principal, cameras=permitted))

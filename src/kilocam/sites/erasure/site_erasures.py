@@ -19,8 +19,7 @@ from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.calls.region_ids import central_id
+from kilocam.sites.calls.region_calls import Regions, central_id
 from kilocam.sites.erasure.preview import ALWAYS_UNREACHABLE, ErasurePreview, LocalPreview
 from kilocam.sites.erasure_deliveries import (
     DELIVER_EVERY_S,

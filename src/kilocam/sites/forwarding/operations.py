@@ -1,8 +1,8 @@
 """Long operations on the cameras of a region run there. This server stores nothing of them."""
 
 import asyncio
-from collections.abc import AsyncGenerator, Callable
-from contextlib import AbstractContextManager, aclosing
+from collections.abc import AsyncGenerator
+from contextlib import aclosing
 from functools import partial
 from typing import Any
 
@@ -11,29 +11,23 @@ from pydantic import BaseModel
 from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.long_calls import OperationStatus
+from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access.rate_limit import ConcurrencyLimit
 from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.calls.region_ids import central_id, locate
+from kilocam.sites.calls.region_calls import Regions, central_id, locate
 from kilocam.sites.forwarding.site_calls import AnyEndpoint, SiteCalls
 
 _FOLLOW_S = 1.0
+_MAX_FOLLOWERS = 50
 
 
 class RegionOperations:
-    """The way of the endpoints on one operation; `Any`: their inputs.
+    """The way of the endpoints on one operation; `Any`: their inputs."""
 
-    `count_follower` limits the clients that follow an operation of a region.
-    """
-
-    def __init__(
-        self,
-        calls: SiteCalls,
-        regions: Regions,
-        count_follower: Callable[[], AbstractContextManager[None]],
-    ) -> None:
-        self._calls = calls
-        self._regions = regions
-        self._count_follower = count_follower
+    def __init__(self, calls: SiteCalls, regions: Regions) -> None:
+        self._calls, self._regions = calls, regions
+        busy = f"{_MAX_FOLLOWERS} clients follow operations of regions; try again later"
+        self._followers = ConcurrencyLimit(_MAX_FOLLOWERS, partial(Problem, 503, "busy", busy))
 
     def way(self, own: AnyEndpoint) -> dict[str, Any]:
         """The region is in the operation's id."""
@@ -60,7 +54,7 @@ class RegionOperations:
                 async for state in states:
                     yield state
             return
-        with self._count_follower():
+        with self._followers.hold():
             while True:
                 status: OperationStatus = await self._one(own, caller, given)
                 yield "operation", status.model_dump_json(by_alias=True)

@@ -32,7 +32,7 @@ from kilocam.fleet.access.caller import Caller
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.sites.regions.event_lookup import RegionEvent
-from kilocam.sites.regions.positions import format_positions, parse_positions
+from kilocam.sites.regions.pages import format_positions, parse_positions
 from kilocam.sites.tunnel import MAX_STREAMS
 
 MAX_WAIT_S = 60.0

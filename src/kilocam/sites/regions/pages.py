@@ -2,6 +2,9 @@
 
 All regions sort alike, so one position serves all. A silent region keeps its earlier position in
 the cursor: its items come late, on the first page for which it answers, but they come once.
+
+A cursor has a position for each region: `HERE~north.THERE~south.THERE`. Without regions it is just
+this server's position, as in all releases.
 """
 
 from collections.abc import Callable, Collection, Mapping, Sequence
@@ -10,10 +13,27 @@ from typing import Generic, TypeVar
 
 from kilocam.events.types import ResultPage
 from kilocam.sites.calls.region_calls import CENTRAL
-from kilocam.sites.regions.positions import format_positions, parse_positions
 
 Item = TypeVar("Item")
 SortKey = tuple[float | str, ...]
+
+
+def positions_pattern(position: str) -> str:
+    """The regular expression of a cursor, from that of one position."""
+    return rf"^(?:{position})(?:~[a-z0-9_-]{{1,63}}\.(?:{position}))*$"
+
+
+def parse_positions(cursor: str) -> dict[str, str]:
+    """The positions by region, always with `CENTRAL`; the caller checks them."""
+    here, *others = cursor.split("~")
+    parts = (each.partition(".") for each in others)
+    return {region: position for region, _, position in parts} | {CENTRAL: here}
+
+
+def format_positions(positions: Mapping[str, object]) -> str:
+    """The cursor for some positions, among them that of `CENTRAL`."""
+    others = (f"~{region}.{positions[region]}" for region in sorted(positions) if region != CENTRAL)
+    return f"{positions[CENTRAL]}{''.join(others)}"
 
 
 @dataclass(frozen=True, slots=True)

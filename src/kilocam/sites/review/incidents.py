@@ -22,8 +22,14 @@ from kilocam.fleet.access.caller import NO_CAMERA, Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.sites.regions.camera_split import CameraSplit, refuse_if_silent, split_cameras
-from kilocam.sites.regions.pages import PageOrder, SortKey, merge_pages, page_start
-from kilocam.sites.regions.positions import format_positions, parse_positions
+from kilocam.sites.regions.pages import (
+    PageOrder,
+    SortKey,
+    format_positions,
+    merge_pages,
+    page_start,
+    parse_positions,
+)
 from kilocam.sites.regions.zones import AllZones
 from kilocam.sites.review.calls import (
     CameraNeighbours,

@@ -29,7 +29,7 @@ from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
 from kilocam.recording.playback import Jpeg, NoFootage, Playback
 from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.regions.camera_split import split_cameras
+from kilocam.sites.regions.camera_split import by_owner
 
 _FRESH_US = 2 * SECOND_US
 _ACTIVE_US = 15 * SECOND_US
@@ -82,9 +82,8 @@ class WallEndpoints(EndpointSet):
         self._cores = SharedResults[float](1)  # a container's quota can change while it runs
         self._fleet = SharedResults[Mapping[CameraKey, ReportedCameraStatus]](1)
         self._active = SharedResults[list[ActiveCamera]](_MAX_TENANTS)
-        self._regions = regions or Regions()
-        self._call = self._regions.share(
-            "list_active_cameras", Nothing, list[ActiveCamera], self._active_here
+        self._call = (regions or Regions()).share(
+            "list_active_cameras", Nothing, list[ActiveCamera], self._active_here, merge=by_owner
         )
 
     @endpoint(
@@ -146,8 +145,7 @@ class WallEndpoints(EndpointSet):
     )
     async def active(self, caller: Caller, _given: Nothing) -> ActiveCameraList:
         """Those of the caller's cameras."""
-        split = await split_cameras(self._regions, caller)
-        found = split.join(await self._call.gather(caller, Nothing()))
+        found = await self._call.ask(caller, Nothing())
         found.sort(key=lambda each: (not each.has_person, -each.newest_us, each.camera))
         return ActiveCameraList(items=[each.camera for each in found])
 

@@ -21,7 +21,7 @@ from kilocam.fleet import Role
 from kilocam.fleet.access.caller import NO_CAMERA, Caller, Reach
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.regions.camera_split import split_cameras
+from kilocam.sites.regions.camera_split import by_owner, split_cameras
 from kilocam.sites.regions.event_lookup import RegionEvent
 
 _MAX_CAMERAS = 9
@@ -121,10 +121,14 @@ class TimelineEndpoints(EndpointSet):
         self._cameras = cameras
         self._regions = regions or Regions()
         self._marks = self._regions.share(
-            "get_timeline", _MarksRequest, list[TimelineMarkOut], self._marks_here
+            "get_timeline", _MarksRequest, list[TimelineMarkOut], self._marks_here, merge=by_owner
         )
         self._adjacent = self._regions.share(
-            "get_adjacent_event", _AdjacentRequest, list[RegionEvent], self._adjacent_here
+            "get_adjacent_event",
+            _AdjacentRequest,
+            list[RegionEvent],
+            self._adjacent_here,
+            merge=by_owner,
         )
 
     @endpoint(
@@ -141,12 +145,12 @@ class TimelineEndpoints(EndpointSet):
         wanted = replace(await self._filter(caller, given), from_us=given.start, to_us=given.end)
         step_s = max(1, given.end - given.start) / given.steps / 1e6
         split = await split_cameras(self._regions, caller, wanted.cameras)
-        answers = await self._marks.gather(
+        found = await self._marks.ask(
             caller,
             lambda region: _MarksRequest(split.narrow(region, wanted), step_s),
             wanted.cameras,
         )
-        marks = [each for each in split.join(answers) if each.camera in wanted.cameras]
+        marks = [each for each in found if each.camera in wanted.cameras]
         return TimelineOut(items=sorted(marks, key=lambda each: each.start))
 
     @endpoint(
@@ -161,12 +165,12 @@ class TimelineEndpoints(EndpointSet):
         """The nearest event in one direction, however far away it is."""
         wanted, is_next = await self._filter(caller, given), given.direction == "next"
         split = await split_cameras(self._regions, caller, wanted.cameras)
-        answers = await self._adjacent.gather(
+        events = await self._adjacent.ask(
             caller,
             lambda region: _AdjacentRequest(split.narrow(region, wanted), given.start, is_next),
             wanted.cameras,
         )
-        found = await self._cameras.redact_events(caller, split.join(answers))
+        found = await self._cameras.redact_events(caller, events)
         nearest = sorted(found, key=lambda each: each.start_us, reverse=not is_next)
         return AdjacentEventOut(event=event_out(nearest[0]) if nearest else None)
 

@@ -13,7 +13,7 @@ from kilocam.api.input_checks import REPEATABLE
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events.public_event import EventOut
 from kilocam.events.reports.story.public_story import StoryLanguage, StoryOut
-from kilocam.sites.regions.positions import positions_pattern
+from kilocam.sites.regions.pages import positions_pattern
 
 _PART = r"[a-z0-9_-]{1,63}\.[0-9]{1,17}\.[0-9]{1,10}"
 _STATE = positions_pattern("[0-9]{0,18}")

@@ -29,7 +29,7 @@ from kilocam.events.visibility.camera_lookup import CameraLookup, permitted_came
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.regions.camera_split import split_cameras
+from kilocam.sites.regions.camera_split import by_owner
 
 _STAGES = (GATE, "residual", "decode", "difference", "detector", "whole", "tiles", "detail", AUDIT)
 """In the order in which a window goes through them."""
@@ -151,9 +151,8 @@ class AnalysisEndpoints(EndpointSet):
         self._events = events
         self._backfills = backfills
         self._cameras = cameras
-        self._regions = regions or Regions()
-        self._call = self._regions.share(
-            "show_analysis", _Request, list[AnalysisCoverage], self._read_here
+        self._call = (regions or Regions()).share(
+            "show_analysis", _Request, list[AnalysisCoverage], self._read_here, merge=by_owner
         )
 
     @endpoint(
@@ -169,14 +168,7 @@ class AnalysisEndpoints(EndpointSet):
         """The numbers of windows, in total and by camera."""
         cameras = await permitted_cameras(self._cameras, caller, split_names(given.camera))
         since_us = now_us() - DAY_US if given.start is None else given.start
-        split = await split_cameras(self._regions, caller, cameras)
-        answers = await self._call.gather(caller, _Request(cameras, since_us), cameras)
-        analysed = [
-            each
-            for region, of_region in answers.items()
-            for each in of_region
-            if split.region_of(each.windows.camera) == region
-        ]
+        analysed = await self._call.ask(caller, _Request(cameras, since_us), cameras)
         analysed.sort(key=lambda each: each.windows.camera)
         counts = [each.windows for each in analysed]
         skipped: dict[str, int] = {}

@@ -81,7 +81,7 @@ from kilocam.run.roles.api.notifying import build_notifying
 from kilocam.run.roles.api.server import ApiServer, open_clip_files
 from kilocam.run.roles.api.stores import ApiStores, media_url_keys
 from kilocam.run.supervisor.status import read_readiness
-from kilocam.sites.calls.region_choice import narrow_to_region
+from kilocam.sites.calls.region_calls import narrow_to_region
 from kilocam.sites.erasure.site_erasures import SiteErasures
 from kilocam.sites.erasure.steps import ErasureSteps
 from kilocam.sites.forwarding.site_calls import SiteCalls
