@@ -36,7 +36,7 @@ def mirror(tmp_path, monkeypatch) -> Iterator[FileServer]:
         monkeypatch.setenv("HF_ENDPOINT", f"{server.url}/")
         monkeypatch.setenv("KILOCAM_CACHE", str(tmp_path / "cache"))
         for wait in ("_POLL_S", "_ORDER_S"):
-            monkeypatch.setattr(f"kilocam.api.endpoints.system.model_catalogue.{wait}", 0.1)
+            monkeypatch.setattr(f"kilocam.api.endpoints.system.models.{wait}", 0.1)
         yield server
 
 

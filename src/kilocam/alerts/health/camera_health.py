@@ -56,7 +56,7 @@ class CameraHealthMonitor:
         statuses: the reports of the recorders.
         tenants: lists the tenants.
         footage: reads a camera's timeline.
-        is_checker: whether this server checks a tenant now; None on a single machine.
+        is_checker: whether this server checks a tenant now.
         region_faults: the lasting faults that the regions of a tenant have reported.
         clock: the time.
     """
@@ -68,8 +68,8 @@ class CameraHealthMonitor:
         *,
         tenants: Callable[[], Awaitable[Sequence[str]]],
         footage: ReadFootage,
-        is_checker: Callable[[str], Awaitable[bool]] | None = None,
-        region_faults: Callable[[str], Sequence[CameraFault]] = lambda _: (),
+        is_checker: Callable[[str], Awaitable[bool]],
+        region_faults: Callable[[str], Sequence[CameraFault]],
         clock: Clock | None = None,
     ) -> None:
         self._database = database
@@ -138,7 +138,7 @@ class CameraHealthMonitor:
         for tenant in tenants:
             try:
                 await self._read_lasting(tenant)
-                if self._is_checker is None or await self._is_checker(tenant):
+                if await self._is_checker(tenant):
                     await self._check_tenant(tenant, statuses)
                 else:
                     self._tenants.pop(tenant, None)

@@ -11,10 +11,14 @@ from pydantic import Field
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.notifications.absences import AbsenceWatcher
 from kilocam.alerts.notifications.apprise_services import check_service_url
-from kilocam.alerts.notifications.condition_targets import ConditionTargets, check_places
+from kilocam.alerts.notifications.condition_targets import (
+    ConditionTargets,
+    Obstacle,
+    RuleTargets,
+    check_places,
+)
 from kilocam.alerts.notifications.inbox import Notification
 from kilocam.alerts.notifications.rule_actions import ActionChanges, RuleActions
-from kilocam.alerts.notifications.rule_targets import Obstacle, RuleTargets
 from kilocam.alerts.notifications.rules import (
     NotificationRule,
     Presence,

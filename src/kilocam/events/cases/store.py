@@ -105,7 +105,7 @@ class CaseStore:
             return True
         if (user := self.users.principal(link.author_tenant, id_)) is None:
             return False
-        author = Caller(tenant=user.tenant, principal=user)
+        author = Caller.of(user)
         return all(author.operates(each.camera) for each in case.clips if each.id in link.clips)
 
     async def remove_links(self, tenant: str, subject: str) -> None:

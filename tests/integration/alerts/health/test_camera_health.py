@@ -41,6 +41,8 @@ async def test_offline_and_wrong_clock_are_one_event_each_across_a_restart(api):
             clock=clock,
             tenants=api.stores.fleet.tenant_ids,
             footage=api.stores.playback.footage,
+            is_checker=api.application.notifications.checks_health,
+            region_faults=lambda _: (),
         )
         for _ in range(seconds // 30 + 1):
             await monitor.check()

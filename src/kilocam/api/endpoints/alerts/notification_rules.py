@@ -1,4 +1,4 @@
-"""Endpoints on notification rules and on the mode home or away."""
+"""Endpoints on notification rules, on what they can name, and on the mode home or away."""
 
 from dataclasses import dataclass
 from typing import Annotated, Literal
@@ -8,6 +8,7 @@ from pydantic import Field
 from kilocam.alerts.notifications import (
     RuleConditions,
 )
+from kilocam.alerts.notifications.condition_targets import Obstacle
 from kilocam.alerts.notifications.rule_editor import (
     OneNotificationRule,
     PutNotificationRule,
@@ -15,14 +16,17 @@ from kilocam.alerts.notifications.rule_editor import (
     RuleStatus,
     may_change,
 )
-from kilocam.alerts.notifications.rule_targets import Obstacle
 from kilocam.alerts.notifications.rules import PresetTurn, RuleLanguage
 from kilocam.api.catalogue import Catalogue, EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.cameras.camera_controls import PresetList
 from kilocam.core import format_time, now_us
 from kilocam.core.types.api_model import ApiModel, Nothing
+from kilocam.events.kinds.sounds import SOUNDS
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Role
 from kilocam.fleet.access.caller import Caller, Reach
+
+_MAX_PLATE_NAMES = 2000
 
 
 class NotificationRuleOut(RuleLanguage, RuleConditions, OneNotificationRule):
@@ -215,6 +219,43 @@ class NotificationRuleEndpoints(EndpointSet):
         """Set the mode for all users of the tenant."""
         await self._editor.set_mode(caller.tenant, given.mode)
         return given
+
+
+class ConditionChoicesOut(ApiModel):
+    """Values for the fields of a condition. `list_state_boxes` has boxes and states."""
+
+    sounds: list[str]
+    names: Annotated[
+        list[str],
+        Field(
+            description="Of the known people, if you may see them. For operators of all cameras "
+            f"also up to {_MAX_PLATE_NAMES} of listed plates."
+        ),
+    ]
+
+
+class ConditionChoiceEndpoints(EndpointSet):
+    """The endpoint `list_condition_choices`."""
+
+    def __init__(self, cameras: CameraLookup) -> None:
+        self._cameras = cameras
+
+    @endpoint(
+        name="list_condition_choices",
+        summary="List the sounds and names that an alert can have.",
+        method="GET",
+        path="/v1/conditions/choices",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
+    async def choices(self, caller: Caller, _given: Nothing) -> ConditionChoicesOut:
+        """People come before plates."""
+        known, user = await self._cameras.known_names(caller), caller.principal
+        names = sorted(known.people.names.values(), key=str.casefold)
+        if known.plates and user.role is not Role.VIEWER and user.cameras is None:
+            of_plates = {each.name for each in known.plates.entries}
+            names += sorted(of_plates, key=str.casefold)[:_MAX_PLATE_NAMES]
+        return ConditionChoicesOut(sounds=list(SOUNDS), names=[*filter(None, dict.fromkeys(names))])
 
 
 def _rule_out(found: RuleStatus) -> NotificationRuleOut:

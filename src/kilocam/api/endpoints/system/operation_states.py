@@ -8,7 +8,7 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.backfill import BackfillEndpoints, OperationOut
-from kilocam.api.endpoints.system.model_catalogue import ADD_MODEL
+from kilocam.api.endpoints.system.models import ADD_MODEL
 from kilocam.api.sse import KEEPALIVE_S, ListenerLimit
 from kilocam.core.operations import OperationNotFound, OperationRecord, OperationsUnavailable
 from kilocam.core.operations.store import missing_operation

@@ -35,7 +35,7 @@ from kilocam.api.endpoints.health.overview import HealthEndpoints
 from kilocam.api.endpoints.outputs import OutputSettingEndpoints
 from kilocam.api.endpoints.system.api_servers import ApiServerEndpoints
 from kilocam.api.endpoints.system.machines import MachineEndpoints
-from kilocam.api.endpoints.system.model_catalogue import ModelCatalogueEndpoints
+from kilocam.api.endpoints.system.models import ModelCatalogueEndpoints
 from kilocam.api.forwarding.ways import make_dispatcher
 from kilocam.api.https.listener import HttpsListener
 from kilocam.api.problems import ProblemTranslator

@@ -17,6 +17,7 @@ from kilocam.alerts.notifications import (
 from kilocam.alerts.notifications.absences import CHECK_S, AbsenceWatcher
 from kilocam.alerts.notifications.apprise_services import ServiceSender
 from kilocam.alerts.notifications.condition_targets import ConditionTargets
+from kilocam.alerts.notifications.digest_mailer import DigestMailer
 from kilocam.alerts.notifications.notified_events import NotifiedEvents
 from kilocam.alerts.notifications.problems.notifier import ProblemNotifier
 from kilocam.alerts.notifications.rule_actions import RuleActions
@@ -32,12 +33,16 @@ from kilocam.analysis.models.manifest import (
 )
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
-from kilocam.api.endpoints.alerts.condition_choices import ConditionChoiceEndpoints
 from kilocam.api.endpoints.alerts.inbox import InboxEndpoints
-from kilocam.api.endpoints.alerts.notification_rules import NotificationRuleEndpoints, PresetCalls
+from kilocam.api.endpoints.alerts.notification_rules import (
+    ConditionChoiceEndpoints,
+    NotificationRuleEndpoints,
+    PresetCalls,
+)
 from kilocam.api.problems import ProblemTranslator
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.core.database.exclusive_work import ExclusiveLock
+from kilocam.core.settings import Settings
 from kilocam.core.types.object_classes import SOUND
 from kilocam.events import (
     BackfillRequestStore,
@@ -46,16 +51,23 @@ from kilocam.events import (
 )
 from kilocam.events.kinds.faces import FACE_MODEL
 from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
+from kilocam.events.reports.digest.daily_digest import DigestService
+from kilocam.events.reports.digest.digest_cache import DigestCache
 from kilocam.events.reports.story.facts import PathStore
 from kilocam.fleet import (
     AddressCipher,
+    Principal,
+    Role,
     load_camera_rules,
 )
+from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.time_zone import load_time_zone
 from kilocam.run.installation.installation import Installation
 from kilocam.run.roles.api.endpoint_groups import (
     EndpointGroup,
 )
 from kilocam.run.roles.api.stores import ApiStores
+from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.alerts.absence_evidence import RegionEvidence
 from kilocam.sites.regions.alerts.notification_feed import RegionFollower
 from kilocam.sites.regions.alerts.notified_events import RegionEvents
@@ -63,6 +75,7 @@ from kilocam.sites.regions.alerts.rule_previews import RulePreviews
 from kilocam.sites.regions.alerts.sent_conditions import RegionConditions
 from kilocam.sites.regions.camera_abilities import AllAbilities, share_vision_check
 from kilocam.sites.regions.object_paths import PathLookup
+from kilocam.sites.regions.questions.digests import SharedDigests
 from kilocam.sites.regions.zones import AllZones
 
 
@@ -134,6 +147,27 @@ def build_notifying(
     )
     searches = SearchEditor(service, targets, conditions.publish)
     return Notifying(service, follower, searches, health, endpoints)
+
+
+def regional_digest_mailer(settings: Settings, stores: ApiStores) -> DigestMailer:
+    """Only API processes reach regions. Without any, the control process sends the digest."""
+    fleet, tenant = stores.fleet, settings.mail.tenant
+    service = DigestService(stores.database, settings.site.zone)
+    digests = SharedDigests(
+        Regions(stores.site_links), DigestCache(service, fleet), fleet, stores.cameras
+    )
+    server = Principal(tenant=tenant, role=Role.VIEWER, subject="server/digest", name="Digest")
+    caller = partial(Caller, tenant=tenant, principal=server)
+    return DigestMailer(
+        settings.mail,
+        service,
+        fleet.enabled_cameras,
+        partial(load_time_zone, fleet.documents, default=settings.site.zone),
+        public_url=settings.http.public_url,
+        load_cameras=fleet.camera_names,
+        load_sites=stores.site_links.sites,
+        load_regional=lambda zone, day: digests.load(caller(), zone, day),
+    )
 
 
 def _watch_absences(

@@ -25,13 +25,19 @@ from kilocam.fleet.access.caller import Caller
 from kilocam.sites.calls.camera_ids import site_camera_id
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.regions.alerts.alert_news import BATCH, News, NewsReader, Position, SharedMatch
+from kilocam.sites.regions.alerts.alert_news import (
+    BATCH,
+    News,
+    NewsReader,
+    Position,
+    SharedMatch,
+    store_copies,
+)
 from kilocam.sites.regions.alerts.condition_plans import (
     MAX_RELEASED_RULES,
     MAX_RELEASED_SEARCHES,
     RegionPlan,
 )
-from kilocam.sites.regions.alerts.search_copies import store_copies
 
 
 class _Conditions(BaseModel):

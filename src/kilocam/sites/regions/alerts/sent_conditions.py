@@ -23,7 +23,7 @@ from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.regions.alerts.alert_news import News, NewsReader, Position
+from kilocam.sites.regions.alerts.alert_news import News, NewsReader, Position, store_copies
 from kilocam.sites.regions.alerts.condition_plans import (
     RULE_PREFIX,
     Json,
@@ -34,7 +34,6 @@ from kilocam.sites.regions.alerts.condition_plans import (
     make_plan,
 )
 from kilocam.sites.regions.alerts.released_alert_calls import ReleasedCalls
-from kilocam.sites.regions.alerts.search_copies import store_copies
 
 _MAX_REGIONS = 1000
 _VOCABULARY_US = 10 * SECOND_US
