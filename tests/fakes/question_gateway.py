@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC
 from pathlib import Path
 from typing import Any
+from unittest.mock import AsyncMock
 
 import httpx
 from fastapi import FastAPI
@@ -233,7 +234,7 @@ async def question_gateway(
             )
             SearchEndpoints(reads, lambda _: UTC).register(catalogue)
             SimilarityEndpoints(reads).register(catalogue)
-            rules = RequestRules(limit, translator.problem)
+            rules = RequestRules(limit, translator.problem, AsyncMock(return_value=(0, None)))
             AskEndpoints(asking, reads, rules, lambda _: asking.zone).register(catalogue)
             mount_endpoints(app, catalogue, CallerAuthenticator(fleet.tokens, sessions, limit))
             windows = WindowWriter(database, VERSION, rules_of=load_camera_rules)

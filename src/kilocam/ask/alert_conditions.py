@@ -14,9 +14,9 @@ from kilocam.ask.grammar.noun_phrases import find_subjects, split_words
 from kilocam.ask.grammar.refusals import NO_LIST
 from kilocam.ask.plan import NO_CONDITION, Intent, QuestionPlan, UnusableAlert, group_labels
 from kilocam.ask.text_format import describe_hours, join_parts
-from kilocam.ask.wording.event_text import quote_all
-from kilocam.ask.wording.question_words import (
+from kilocam.ask.wording.event_text import (
     english_or,
+    quote_all,
     quote_description,
     quote_words,
 )

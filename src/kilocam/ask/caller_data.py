@@ -28,15 +28,16 @@ from kilocam.core.tracing import child_span
 from kilocam.core.types.plates import KnownPlates
 from kilocam.core.types.reported_status import IMPORTED_STATE, UNREPORTED
 from kilocam.events import (
+    DayNotStored,
     Event,
     EventFilter,
+    EventsError,
     HitCount,
     QueryContext,
     RuleHit,
     SearchMatch,
     SimilarEvent,
 )
-from kilocam.events.errors import DayNotStored, EventsError
 from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.public_event import clip_url, snapshot_url
 from kilocam.events.reports.digest.daily_digest import Digest, EventCounts
@@ -91,12 +92,12 @@ class RequestRules:
     Attributes:
         limit: each read counts as one request.
         problem_of: the problem that a request gets for an error.
-        preview: counts the messages of an alert, as `CallerData.preview`.
+        preview: counts an alert's messages in the last week; or in a shorter time, with its start.
     """
 
     limit: RateLimit
     problem_of: Callable[[Exception], Problem]
-    preview: Callable[[Caller, Condition], Awaitable[tuple[int, bool]]] | None = None
+    preview: Callable[[Caller, Condition], Awaitable[tuple[int, int | None]]]
 
 
 class CallerData:
@@ -240,14 +241,12 @@ class CallerData:
             found = await self._reads.drawn_rules()
         return [each for each in found if each.kind != "zone"]
 
-    async def preview(self, condition: Condition) -> tuple[int, bool] | None:
+    async def preview(self, condition: Condition) -> tuple[int, bool]:
         """The messages that an alert would have sent last week, and whether these are all."""
-        if self._rules.preview is None:
-            return None
         with self._read("preview_notification_rule", {}) as summary:
-            count, is_whole = await self._rules.preview(self._caller, condition)
-            summary.count(range(count), not is_whole)
-        return count, is_whole
+            count, since_us = await self._rules.preview(self._caller, condition)
+            summary.count(range(count), since_us)
+        return count, not since_us
 
     def sees_plate_lists(self) -> bool:
         """Whether the caller may know which names are on lists."""

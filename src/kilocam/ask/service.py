@@ -30,7 +30,7 @@ from kilocam.ask.question_reader import QuestionReader
 from kilocam.ask.reading.rewording import RewordingModel
 from kilocam.ask.text_format import join_parts, use_camera_names, use_timezone, use_zone_titles
 from kilocam.ask.types import BUILT_IN, Question, Reply, ReportStep, Step
-from kilocam.ask.wording.question_words import (
+from kilocam.ask.wording.event_text import (
     english_or,
 )
 from kilocam.ask.wording.region_text import add_silent_regions

@@ -28,11 +28,11 @@ from kilocam.events import (
     EventFilter,
     Facets,
     HybridSearch,
+    InvalidEventRequest,
     QueryContext,
     SearchMatch,
     SearchResult,
 )
-from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.plates.search import PlateResult, PlateSearch
 from kilocam.events.search.event_search import MAX_PAGE_SIZE
 from kilocam.events.search.facets import facets_of_events

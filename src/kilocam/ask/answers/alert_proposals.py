@@ -28,8 +28,6 @@ from kilocam.ask.wording.event_text import (
     describe_subject,
     name_class,
     quote_all,
-)
-from kilocam.ask.wording.question_words import (
     quote_description,
     quote_words,
 )

@@ -11,8 +11,7 @@ from kilocam.ask.text_format import (
     format_range,
 )
 from kilocam.ask.types import Reply
-from kilocam.ask.wording.event_text import quote
-from kilocam.ask.wording.question_words import english_or
+from kilocam.ask.wording.event_text import english_or, quote
 from kilocam.core.languages import translate, translate_count, translate_term
 from kilocam.events.types import Event
 

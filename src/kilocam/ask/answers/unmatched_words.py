@@ -16,12 +16,14 @@ from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import Intent, QuestionPlan, UnusableAlert
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.text_format import format_clock, join_parts, join_words
-from kilocam.ask.wording.event_text import at_camera, describe_classes, quote
-from kilocam.ask.wording.match_text import describe_matches
-from kilocam.ask.wording.question_words import (
+from kilocam.ask.wording.event_text import (
+    at_camera,
+    describe_classes,
+    quote,
     quote_description,
     quote_words,
 )
+from kilocam.ask.wording.match_text import describe_matches
 from kilocam.core.languages import ENGLISH, current_language, name_colours, translate
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.search.near_speech import describe_said_words

@@ -20,13 +20,14 @@ class ReadPurpose:
 
 
 class ReadsAcrossSites(Protocol):
-    """The functions of `CallerReads` for a tenant that has a site."""
-
-    async def open(self, caller: Caller) -> LocalReads:
-        """See `CallerReads.open`."""
+    """Opens the reads of a tenant that has a site."""
 
     async def run(
-        self, caller: Caller, purpose: ReadPurpose, use: UseReads[Answer], cameras: Collection[str]
+        self,
+        caller: Caller,
+        use: UseReads[Answer],
+        purpose: ReadPurpose | None,
+        cameras: Collection[str],
     ) -> Answer:
         """See `CallerReads.run`."""
 
@@ -39,26 +40,18 @@ class CallerReads:
     load_sites: Callable[[str], Awaitable[Sequence[object]]]
     across_sites: ReadsAcrossSites
 
-    async def open(self, caller: Caller) -> LocalReads:
-        """For a single read."""
-        if await self._has_sites(caller):
-            return await self.across_sites.open(caller)
-        return LocalReads(self.sources, caller)
-
     async def run(
         self,
         caller: Caller,
-        purpose: ReadPurpose,
         use: UseReads[Answer],
+        purpose: ReadPurpose | None = None,
         cameras: Collection[str] = (),
     ) -> Answer:
-        """For several reads in turn, about some cameras or all.
+        """Call `use` with the caller's reads.
 
-        `use` only reads. It is cancelled and called again when a late region answers.
+        Several reads in turn need a `purpose`, and may name their `cameras`. Then `use` must only
+        read: it is cancelled and called again when a late region answers.
         """
-        if await self._has_sites(caller):
-            return await self.across_sites.run(caller, purpose, use, cameras)
+        if not caller.is_forwarded and await self.load_sites(caller.tenant):
+            return await self.across_sites.run(caller, use, purpose, cameras)
         return await use(LocalReads(self.sources, caller))
-
-    async def _has_sites(self, caller: Caller) -> bool:
-        return not caller.is_forwarded and bool(await self.load_sites(caller.tenant))

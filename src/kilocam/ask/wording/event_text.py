@@ -1,6 +1,7 @@
 """Names classes, places and single events in answers.
 
-Text from cameras only appears in quotation marks, and is shortened.
+Text from cameras only appears in quotation marks, and is shortened. A plan has the words of a
+question in English; they are quoted in the language of the answer.
 """
 
 from collections.abc import Iterator, Sequence
@@ -17,9 +18,11 @@ from kilocam.ask.text_format import (
     join_words,
 )
 from kilocam.core.languages import (
+    ENGLISH,
     NounPhrase,
     add_colours,
     capitalise,
+    current_language,
     join_all,
     translate,
     translate_noun,
@@ -206,3 +209,18 @@ def quote_event(event: Event) -> str:
     if event.label == SOUND and event.text:
         return quote(translate_term("sound", event.text, event.text))
     return quote(event.text) if event.text else ""
+
+
+def quote_words(words: Sequence[str], last: Literal["and", "or"] = "or") -> str:
+    """Quote each word: `"a", "b" or "c"`."""
+    return join_words([quote(each) for each in translate_back(words)], last)
+
+
+def quote_description(description: str) -> str:
+    """Quote it in English. Word by word, it would be no sentence of another language."""
+    return english_or(quote(description), translate("the description"))
+
+
+def english_or(english: str, translated: str) -> str:
+    """Choose between a text that exists only in English, and one that says less."""
+    return english if current_language() == ENGLISH else translated

@@ -7,9 +7,12 @@ from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import QuestionPlan
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.text_format import format_camera, join_parts
-from kilocam.ask.wording.event_text import describe_subject, name_class, quote_all, searched_words
-from kilocam.ask.wording.question_words import (
+from kilocam.ask.wording.event_text import (
+    describe_subject,
+    name_class,
+    quote_all,
     quote_words,
+    searched_words,
 )
 from kilocam.core.languages import NounPhrase, capitalise, translatable, translate, translate_noun
 

@@ -25,8 +25,7 @@ from kilocam.events.search.event_search import (
     count_reserve,
     pass_all,
 )
-from kilocam.events.search.facets import Facets, count_facets
-from kilocam.events.search.match_scope import MatchScope
+from kilocam.events.search.facets import Facets, MatchScope, count_facets
 from kilocam.events.search.merging import merge_zone_names
 from kilocam.events.search.phrase_search import longest_phrase, search_phrases
 from kilocam.events.search.plate_lookup import fetch_named_events

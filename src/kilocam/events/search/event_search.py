@@ -7,8 +7,7 @@ from datetime import tzinfo
 from typing import Literal
 
 from kilocam.events.errors import InvalidEventRequest
-from kilocam.events.search.facets import Facets
-from kilocam.events.search.match_scope import MatchScope
+from kilocam.events.search.facets import Facets, MatchScope
 from kilocam.events.search.query_parser import QueryContext, SearchQuery
 from kilocam.events.search.ranking import ALL_CANDIDATES, CandidateLimits
 from kilocam.events.search.text_matches import (

@@ -4,15 +4,16 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime, tzinfo
+from typing import Self
 
 from kilocam.core.database import Row, Transaction
 from kilocam.events.columns import load_event_queries
-from kilocam.events.search.match_scope import MatchScope
+from kilocam.events.phrases import Phrase
 from kilocam.events.search.phrase_search import longest_phrase
 from kilocam.events.search.query_parser import asks_for_cyclists
 from kilocam.events.search.ranking import earliest_event_start, filter_parameters
 from kilocam.events.transactions import use_custom_plans
-from kilocam.events.types import Event
+from kilocam.events.types import Event, EventFilter, SearchResult
 
 _SQL = load_event_queries("kilocam.events.search")
 
@@ -20,6 +21,23 @@ _MAX_EVENTS = 10_000
 """Only the newest matches are counted."""
 _MAX_VALUES = 20
 """Values of one facet; hours are never cut."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class MatchScope:
+    """The conditions for pages and facets. It contains no event, so any region may get it."""
+
+    wanted: EventFilter
+    words: str
+    phrases: tuple[Phrase, ...]
+
+    @classmethod
+    def of(cls, answer: SearchResult) -> Self | None:
+        """None: nothing matches."""
+        if answer.wanted is None or not answer.found or answer.is_guess:
+            return None
+        words = " ".join(sorted(answer.matched_words))
+        return cls(wanted=answer.wanted, words=words, phrases=answer.phrases)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

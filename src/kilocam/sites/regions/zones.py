@@ -20,7 +20,12 @@ class AllZones:
         self._rules = rules
         self._regions = regions
         self._call = regions.share("list_zones", Nothing, list[CameraZone], self._visible)
-        self._drawn = regions.share("list_drawn_rules", Nothing, list[CameraZone], self._with_hits)
+        self._drawn = regions.share(
+            "list_drawn_rules",
+            Nothing,
+            list[CameraZone],
+            lambda caller, _: load_drawn_rules(rules, caller),
+        )
 
     async def load(
         self, caller: Caller, cameras: Collection[str] = ()
@@ -74,11 +79,8 @@ class AllZones:
                 return []
 
         asked = map(ask, await self._regions.concerned(caller))
-        parts = await asyncio.gather(self._with_hits(caller, Nothing()), *asked)
+        parts = await asyncio.gather(load_drawn_rules(self._rules, caller), *asked)
         return [each for part in parts for each in part]
-
-    async def _with_hits(self, caller: Caller, _given: Nothing) -> list[CameraZone]:
-        return await load_drawn_rules(self._rules, caller)
 
     async def _visible(self, caller: Caller, _given: Nothing) -> list[CameraZone]:
         _, zones = await self._rules.zones(caller.tenant)

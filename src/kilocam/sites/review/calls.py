@@ -14,9 +14,14 @@ from kilocam.core.units import DAY_US, find_timezone
 from kilocam.events.reports.digest.anomalies import Anomaly
 from kilocam.events.reports.digest.daily_digest import Digest
 from kilocam.events.reports.review.notes import BlindTime, ReviewDigests, find_blind_times
-from kilocam.events.reports.review.ranges import CameraRange
 from kilocam.events.reports.review.service import ReviewService
-from kilocam.events.reports.review.types import LEFT_OUT, IncidentCard, Position, Selection
+from kilocam.events.reports.review.types import (
+    LEFT_OUT,
+    CameraRange,
+    IncidentCard,
+    Position,
+    Selection,
+)
 from kilocam.events.search.clock_times import local_time_us
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Fleet

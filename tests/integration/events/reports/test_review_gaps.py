@@ -6,9 +6,8 @@ from tests.integration.events.conftest import EventsFixture
 
 from kilocam.core.units import HOUR_US, MINUTE_US
 from kilocam.events.reports.review.notes import find_blind_times
-from kilocam.events.reports.review.ranges import CameraRange
 from kilocam.events.reports.review.service import ReviewService
-from kilocam.events.reports.review.types import Selection
+from kilocam.events.reports.review.types import CameraRange, Selection
 
 START_US = (NOW_US // HOUR_US - 4) * HOUR_US
 RECORDED = {"gate": [(0, 50), (70, 130), (133, 180)], "yard": [(20, 180)], "site": [(0, 160)]}

@@ -13,17 +13,14 @@ from urllib.parse import quote
 from pydantic import Field, model_validator
 
 from kilocam.alerts.condition import Condition
-from kilocam.alerts.notifications.rules import RuleConditions
 from kilocam.alerts.request_words import name_alert
-from kilocam.api.catalogue import Catalogue, Endpoint, RegionalAnswer
-from kilocam.api.endpoints.alerts.notification_rules import PreviewNotificationRule, RulePreviewOut
+from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.typed_times import TypedTimes, ZoneOf
 from kilocam.ask import (
     AlertReading,
     AskService,
     CoverageGap,
     CurrentPicture,
-    OpenData,
     Plan,
     Question,
     Reply,
@@ -228,7 +225,7 @@ class AskOut(RegionalAnswer):
     ] = ()
 
 
-class AskEndpoints:
+class AskEndpoints(EndpointSet):
     """The endpoints `ask` and `read_condition`."""
 
     def __init__(
@@ -241,60 +238,17 @@ class AskEndpoints:
         busy = f"{MAX_QUESTIONS} questions are being answered; ask again soon"
         self._questions = ConcurrencyLimit(MAX_QUESTIONS, partial(Problem, 503, "busy", busy))
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the endpoints to the catalogue."""
-        catalogue.add(
-            Endpoint(
-                name="ask",
-                summary="Answer a question, summarise a time or propose an alert, with its "
-                "footage.",
-                method="POST",
-                path="/v1/ask",
-                needs=Role.VIEWER,
-                takes_region=True,
-                tool=True,
-                takes=AskIn,
-                gives=AskOut,
-                call=self.ask,
-                stream=self.stream,
-                reach=Reach.PERMITTED,
-            )
-        )
-        catalogue.add(
-            Endpoint(
-                name="read_condition",
-                summary="Read an alert in plain words; nothing is saved.",
-                method="POST",
-                path="/v1/conditions/read",
-                needs=Role.VIEWER,
-                tool=True,
-                takes=ReadCondition,
-                gives=ConditionOut,
-                call=self.read_condition,
-                reach=Reach.PERMITTED,
-                repeats=True,
-            )
-        )
-
-    async def read_condition(self, caller: Caller, given: ReadCondition) -> ConditionOut:
-        """The condition of a sentence."""
-        question = Question(text=given.text, language=_known_language(given.language))
-        reading = await self.read_alert(caller, question, given)
-        return ConditionOut(
-            condition=reading.condition, name=name_alert(given.text), note=reading.note
-        )
-
-    async def read_alert(
-        self, caller: Caller, question: Question, times: TypedTimes
-    ) -> AlertReading:
-        """The condition of a sentence or a plan, for all endpoints that take one."""
-        question = replace(question, zone=times.zone(caller.tenant, self._zone_of))
-        return await self._inquire(
-            caller,
-            question.text,
-            lambda reads: self._asking.read_alert(question, self._open_data(reads)),
-        )
-
+    @endpoint(
+        name="ask",
+        summary="Answer a question, summarise a time or propose an alert, with its footage.",
+        method="POST",
+        path="/v1/ask",
+        needs=Role.VIEWER,
+        takes_region=True,
+        tool=True,
+        stream=lambda self: self.stream,
+        reach=Reach.PERMITTED,
+    )
     async def ask(self, caller: Caller, given: AskIn) -> AskOut:
         """The answer, with all steps."""
         steps: list[Step] = []
@@ -321,6 +275,37 @@ class AskEndpoints:
                 task.cancel()
                 await asyncio.wait({task})
 
+    @endpoint(
+        name="read_condition",
+        summary="Read an alert in plain words; nothing is saved.",
+        method="POST",
+        path="/v1/conditions/read",
+        needs=Role.VIEWER,
+        tool=True,
+        reach=Reach.PERMITTED,
+        repeats=True,
+    )
+    async def read_condition(self, caller: Caller, given: ReadCondition) -> ConditionOut:
+        """The condition of a sentence."""
+        question = Question(text=given.text, language=_known_language(given.language))
+        reading = await self.read_alert(caller, question, given)
+        return ConditionOut(
+            condition=reading.condition, name=name_alert(given.text), note=reading.note
+        )
+
+    async def read_alert(
+        self, caller: Caller, question: Question, times: TypedTimes
+    ) -> AlertReading:
+        """The condition of a sentence or a plan, for all endpoints that take one."""
+        question = replace(question, zone=times.zone(caller.tenant, self._zone_of))
+        return await self._inquire(
+            caller,
+            question.text,
+            lambda reads: self._asking.read_alert(
+                question, partial(CallerData, reads, self._rules)
+            ),
+        )
+
     async def _reply(
         self, caller: Caller, given: AskIn, zone: tzinfo, report_step: ReportStep
     ) -> Reply:
@@ -334,29 +319,20 @@ class AskEndpoints:
         )
 
         async def answer(reads: LocalReads) -> Reply:
-            data, without_plates = self._open_data(reads), reads.caller.regions_without_plates
+            data, without_plates = (
+                partial(CallerData, reads, self._rules),
+                reads.caller.regions_without_plates,
+            )
             reply = await self._asking.ask(question, data, report_step, without_plates)
             return replace(reply, silent_regions=reads.settle())
 
         return await self._inquire(caller, given.question, answer)
 
-    def _open_data(self, reads: LocalReads) -> OpenData:
-        return partial(CallerData, reads, self._rules)
-
     async def _inquire(self, caller: Caller, text: str, use: UseReads[Answer]) -> Answer:
         try:
-            return await self._reads.run(caller, ReadPurpose("ask", text), use)
+            return await self._reads.run(caller, use, ReadPurpose("ask", text))
         except ToolRefused as error:
             raise Problem(error.status, error.kind, str(error)) from error
-
-
-async def preview_alert(catalogue: Catalogue, caller: Caller, alert: Condition) -> tuple[int, bool]:
-    """`RequestRules.preview` by the endpoint that tries a rule."""
-    preview = next(each for each in catalogue if each.name == "preview_notification_rule")
-    rule = RuleConditions(name="preview", **dict(alert))
-    found = await preview.call(caller, PreviewNotificationRule(rule=rule))
-    assert isinstance(found, RulePreviewOut)
-    return found.messages, found.since is None
 
 
 def _name(caller: Caller) -> str:

@@ -166,7 +166,7 @@ class DigestEndpoints(EndpointSet):
         """The digest of a day."""
         tenant, zone = caller.tenant, self._zone_of(caller.tenant)
         day = given.day or self._sources.digests.service.in_zone(zone).yesterday()
-        digest = await (await self._reads.open(caller)).digest(day, zone, ())
+        digest = await self._reads.run(caller, lambda reads: reads.digest(day, zone, ()))
         shown = [each.event for each in digest.unusual if each.event is not None]
         names = {each.id: each.name for each in await self._sources.fleet.camera_names(tenant)}
         return _digest_out(digest, await self._sources.cameras.redact_events(caller, shown), names)

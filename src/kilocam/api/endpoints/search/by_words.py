@@ -77,7 +77,7 @@ class SearchEndpoints(EndpointSet):
             wait_s=given.wait,
         )
         search = partial(search_words, query=query, wanted=wanted, context=context)
-        results = await self._reads.run(caller, ReadPurpose("search", given.query), search, cameras)
+        results = await self._reads.run(caller, search, ReadPurpose("search", given.query), cameras)
         with use_language(results.language):
             return _result_list(results, {each.id: each.name for each in context.cameras})
 

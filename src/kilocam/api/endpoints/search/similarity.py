@@ -159,13 +159,14 @@ class SimilarityEndpoints(EndpointSet):
     )
     async def similar(self, caller: Caller, given: SimilarTo) -> SimilarList:
         """The most similar events."""
-        same = await self._reads.run(
-            caller,
-            ReadPurpose("list_similar_events"),
-            lambda reads: find_similar(
-                reads, str(given.id), _filter(given), given.limit, given.wait
-            ),
+        find = partial(
+            find_similar,
+            id_=str(given.id),
+            wanted=_filter(given),
+            limit=given.limit,
+            wait_s=given.wait,
         )
+        same = await self._reads.run(caller, find, ReadPurpose("list_similar_events"))
         return _similar_list(same.found, progress_out(same.progress), same.problem)
 
     @endpoint(
@@ -179,11 +180,8 @@ class SimilarityEndpoints(EndpointSet):
     )
     async def route(self, caller: Caller, given: RouteOf) -> RouteOut:
         """Likely sightings in order of time."""
-        route = await self._reads.run(
-            caller,
-            ReadPurpose("get_route", str(given.id)),
-            lambda reads: find_route(reads, str(given.id), _filter(given), given.wait),
-        )
+        find = partial(find_route, id_=str(given.id), wanted=_filter(given), wait_s=given.wait)
+        route = await self._reads.run(caller, find, ReadPurpose("get_route", str(given.id)))
         return RouteOut(
             items=[_sighting(each) for each in route.sightings],
             start=format_time(route.from_us),
@@ -215,7 +213,7 @@ class SimilarityEndpoints(EndpointSet):
         with self._tenant_uploads.hold(caller.tenant), self._uploads.hold():
             picture = await _receive_picture(given.body)
             upload = PictureUpload(picture=picture, box=box, wanted=wanted, limit=given.limit)
-            found, problem = await (await self._reads.open(caller)).find_by_picture(upload)
+            found, problem = await self._reads.run(caller, lambda e: e.find_by_picture(upload))
         return _similar_list(found, problem=problem)
 
 

@@ -32,7 +32,7 @@ from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.text_format import join_parts
 from kilocam.ask.types import Reply
-from kilocam.ask.wording.question_words import quote_words
+from kilocam.ask.wording.event_text import quote_words
 from kilocam.core.languages import capitalise, translate
 from kilocam.core.types.object_classes import PACKAGE, SOUND
 from kilocam.core.units import MINUTE_US

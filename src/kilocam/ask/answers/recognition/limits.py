@@ -7,8 +7,7 @@ from kilocam.ask.grammar.recognition.box_names import find_state, state_names
 from kilocam.ask.grammar.recognition.plans import boxes_of
 from kilocam.ask.plan import QuestionPlan, UnsupportedQuestion
 from kilocam.ask.text_format import format_camera, format_clock, join_first, join_parts
-from kilocam.ask.wording.event_text import quote, quote_all
-from kilocam.ask.wording.question_words import quote_words
+from kilocam.ask.wording.event_text import quote, quote_all, quote_words
 from kilocam.core.languages import translate
 from kilocam.core.types.object_classes import SOUND
 from kilocam.events.kinds.state_boxes import StateBox

@@ -3,7 +3,7 @@
 import asyncio
 import math
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, date, timedelta, tzinfo
 
@@ -14,12 +14,12 @@ from kilocam.core.cache import Cache
 from kilocam.core.database import Row, TenantDatabase
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.geometry import overlaps
 from kilocam.core.types.object_classes import CAMERA_GROUPS, SEEN_LABELS
 from kilocam.core.units import HOUR_US, MINUTE_US
 from kilocam.events import EventQueries
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.kinds.analysis_results import SkipReason
-from kilocam.events.reports.charts.heat_map import count_tracks
 from kilocam.events.reports.charts.hours import (
     ChartHour,
     CountedDay,
@@ -46,6 +46,8 @@ _MIN_CACHED_ROWS = 5000
 _MAX_CACHED_CAMERA_DAYS = 40_000
 """About 25 MB."""
 _RECENT_CACHE_US, _PAST_CACHE_US = MINUTE_US, 15 * MINUTE_US
+COLUMNS, ROWS = 64, 36
+_STEPS_A_CELL = 2
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -147,7 +149,7 @@ class ChartService:
                 MAX_TRACK_POINTS,
             )
         return HeatMap(
-            cells=await asyncio.to_thread(count_tracks, [row["feet"] for row in rows], hidden),
+            cells=await asyncio.to_thread(_count_tracks, [row["feet"] for row in rows], hidden),
             tracks=rows[0]["total"] if rows else 0,
             drawn=len(rows),
             picture_us=rows[len(rows) // 2]["best_us"] if rows else None,
@@ -242,3 +244,27 @@ def _add_up(
             if each.camera in events:
                 events[each.camera][hour] += count
     return np.array(list(events.values()), np.float64).reshape(len(cameras), hours), parts
+
+
+def _count_tracks(
+    tracks: Iterable[Sequence[Sequence[float]]], hidden: Redactions = ()
+) -> list[list[int]]:
+    """The grid, row by row. A track counts once in a cell, so a parked car hides no path.
+
+    Args:
+        tracks: the points of each, as fractions of the picture. Straight lines join them.
+        hidden: cells that touch one of its masks stay empty.
+    """
+    cells = np.zeros((ROWS, COLUMNS), np.int64)
+    for track in filter(None, tracks):
+        x, y = (np.clip(np.array(track), 0, 0.9999) * (COLUMNS, ROWS)).T
+        walked = np.append(0, np.cumsum(np.hypot(np.diff(x), np.diff(y))))
+        steps = np.linspace(0, walked[-1], int(walked[-1] * _STEPS_A_CELL) + 2)
+        # An index that occurs several times is raised once.
+        cells[np.interp(steps, walked, y).astype(int), np.interp(steps, walked, x).astype(int)] += 1
+    masks = [each for each in hidden if not isinstance(each, str)]
+    for row, column in np.argwhere(cells).tolist():
+        box = (column / COLUMNS, row / ROWS, 1 / COLUMNS, 1 / ROWS)
+        if any(overlaps(mask, box) for mask in masks):
+            cells[row, column] = 0
+    return [row.tolist() for row in cells]

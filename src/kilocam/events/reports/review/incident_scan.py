@@ -11,8 +11,8 @@ from operator import itemgetter
 from kilocam.core import Span, merge_spans
 from kilocam.core.database import Row, Transaction
 from kilocam.events.reports.review.neighbours import join_neighbours
-from kilocam.events.reports.review.ranges import SQL, CameraRange, fetch_in_ranges
-from kilocam.events.reports.review.types import IncidentPart, Position, Selection
+from kilocam.events.reports.review.ranges import SQL, fetch_in_ranges
+from kilocam.events.reports.review.types import CameraRange, IncidentPart, Position, Selection
 from kilocam.events.reports.review.unseen_regions import EarlierScan, find_unseen_regions
 from kilocam.events.search.incidents import CONTEXT_US, STEP_US, split_incidents
 

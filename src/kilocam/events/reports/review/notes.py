@@ -12,7 +12,7 @@ from kilocam.core.types.api_model import Micro
 from kilocam.events.errors import DayNotStored, InvalidEventRequest
 from kilocam.events.reports.digest.daily_digest import Digest
 from kilocam.events.reports.digest.digest_cache import DigestCache
-from kilocam.events.reports.review.ranges import CameraRange
+from kilocam.events.reports.review.types import CameraRange
 from kilocam.fleet.access.caller import Caller
 
 _MIN_SKIPPED = 0.1

@@ -1,12 +1,11 @@
 """The queries of Review, and how they read the events in time ranges of single cameras."""
 
 from collections.abc import Sequence
-from typing import NamedTuple
 
 from kilocam.core.database import Row, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.events.columns import event_fragments
-from kilocam.events.reports.review.types import Selection
+from kilocam.events.reports.review.types import CameraRange, Selection
 from kilocam.events.search.incidents import STEP_US
 
 _PACKAGE = "kilocam.events.reports.review"
@@ -15,14 +14,6 @@ SQL = load_queries(
     "queries.sql",
     lambda: {**event_fragments(), **load_queries(_PACKAGE, "fragments.sql")},
 )
-
-
-class CameraRange(NamedTuple):
-    """The events of a camera that began from one time until before another."""
-
-    camera: str
-    from_us: int
-    to_us: int
 
 
 async def fetch_in_ranges(

@@ -13,8 +13,9 @@ from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.reports.review.incident_scan import has_events, load_parts, scan_incidents
 from kilocam.events.reports.review.neighbours import join_neighbours
-from kilocam.events.reports.review.ranges import SQL, CameraRange, fetch_in_ranges
+from kilocam.events.reports.review.ranges import SQL, fetch_in_ranges
 from kilocam.events.reports.review.types import (
+    CameraRange,
     ClassTally,
     IncidentCard,
     IncidentPart,

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from kilocam.core.types.object_classes import TEXT, UNKNOWN
 from kilocam.events.kinds.reported_events import FAULT_LABELS
@@ -92,3 +93,11 @@ class IncidentCard:
     """An actor as in the audit log; empty if it is unseen."""
     story: StoryFacts | None = None
     """None from a region of an earlier release."""
+
+
+class CameraRange(NamedTuple):
+    """The events of a camera that began from one time until before another."""
+
+    camera: str
+    from_us: int
+    to_us: int

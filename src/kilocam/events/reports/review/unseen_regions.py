@@ -9,8 +9,8 @@ from dataclasses import dataclass, replace
 
 from kilocam.core.database import Row, Transaction
 from kilocam.core.types.object_classes import UNKNOWN
-from kilocam.events.reports.review.ranges import SQL, CameraRange
-from kilocam.events.reports.review.types import Selection
+from kilocam.events.reports.review.ranges import SQL
+from kilocam.events.reports.review.types import CameraRange, Selection
 
 _MAX_REGIONS = 32
 """Each costs a query."""

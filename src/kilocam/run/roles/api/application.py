@@ -154,6 +154,7 @@ async def build_application(
         services,
         server,
         stack,
+        rules=notifying.rules,
         searches=notifying.searches,
         health=health,
         exports=exports,

@@ -9,6 +9,8 @@ from typing import Protocol, TypeVar
 
 from kilocam.alerts.checker import EventJudge
 from kilocam.alerts.health.camera_health import CameraHealthMonitor
+from kilocam.alerts.notifications.rule_editor import RuleEditor
+from kilocam.alerts.notifications.rules import RuleConditions
 from kilocam.alerts.notifications.search_editor import SearchEditor
 from kilocam.alerts.outputs import OutputStatusReader
 from kilocam.analysis.on_demand.camera_probe import PlayingProber
@@ -17,7 +19,7 @@ from kilocam.api.app import PROBLEMS
 from kilocam.api.endpoints.accounts.sign_in_links import SignInLinkEndpoints
 from kilocam.api.endpoints.accounts.tokens import TokenEndpoints
 from kilocam.api.endpoints.alerts.saved_searches import SavedSearchEndpoints
-from kilocam.api.endpoints.ask.ask import AskEndpoints, preview_alert
+from kilocam.api.endpoints.ask.ask import AskEndpoints
 from kilocam.api.endpoints.camera_setup.camera_csv import CameraCsvEndpoints
 from kilocam.api.endpoints.camera_setup.camera_setup import (
     CameraDiscoveryEndpoints,
@@ -158,6 +160,7 @@ async def event_endpoints(
     server: ApiServer,
     stack: AsyncExitStack,
     *,
+    rules: RuleEditor,
     searches: SearchEditor,
     health: CameraHealthMonitor,
     exports: Exports,
@@ -200,9 +203,12 @@ async def event_endpoints(
     )
     across_sites = RegionalReadsOpener(stores.regions, sources, stores.state_boxes)
     reads = CallerReads(sources, stores.site_links.directory.sites, across_sites)
-    preview = partial(preview_alert, services.catalogue)
-    rules = RequestRules(limit, ProblemTranslator(PROBLEMS).problem, preview)
-    asking = AskEndpoints(answers, reads, rules, zone_of)
+    request_rules = RequestRules(
+        limit,
+        ProblemTranslator(PROBLEMS).problem,
+        lambda caller, alert: rules.preview(caller, RuleConditions(name="preview", **dict(alert))),
+    )
+    asking = AskEndpoints(answers, reads, request_rules, zone_of)
     return (
         SignInLinkEndpoints(stores.sessions),
         FootageEndpoints(stores.playback, cameras, zone_of, exports),

@@ -85,6 +85,7 @@ class Notifying:
 
     service: NotificationService
     follower: RegionFollower
+    rules: RuleEditor
     searches: SearchEditor
     health: CameraHealthMonitor
     endpoints: Sequence[EndpointGroup]
@@ -146,7 +147,7 @@ def build_notifying(
         ConditionChoiceEndpoints(stores.cameras),
     )
     searches = SearchEditor(service, targets, conditions.publish)
-    return Notifying(service, follower, searches, health, endpoints)
+    return Notifying(service, follower, rules, searches, health, endpoints)
 
 
 def regional_digest_mailer(settings: Settings, stores: ApiStores) -> DigestMailer:

@@ -18,8 +18,6 @@ from kilocam.fleet import Fleet
 from kilocam.fleet.access.caller import NO_CAMERA, Caller
 from kilocam.sites.calls.region_calls import Regions
 
-_LONGEST_S = 30.0
-
 
 @dataclass(frozen=True, slots=True)
 class _RegionDay:
@@ -42,7 +40,7 @@ class SharedDigests:
     ) -> None:
         self._regions, self._digests, self._fleet, self._cameras = regions, digests, fleet, cameras
         self._parts = regions.share(
-            "digest", _RegionDay, _RegionDigest, self._load_part, longest_s=_LONGEST_S
+            "digest", _RegionDay, _RegionDigest, self._load_part, longest_s=30
         )
 
     async def load(

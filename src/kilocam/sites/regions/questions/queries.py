@@ -18,7 +18,17 @@ from pydantic import Field
 from typing_extensions import override
 
 from kilocam.core import KilocamError
-from kilocam.events import EventQueries, Facets, QueryContext
+from kilocam.events import (
+    AccessFilter,
+    ChangeCursor,
+    Event,
+    EventFilter,
+    EventQueries,
+    Facets,
+    QueryContext,
+    ResultPage,
+    SearchMatch,
+)
 from kilocam.events.search.event_search import (
     HIDDEN_RESERVE,
     MAX_PAGE_SIZE,
@@ -27,19 +37,10 @@ from kilocam.events.search.event_search import (
     SearchStep,
     pass_all,
 )
-from kilocam.events.search.facets import merge_facets
-from kilocam.events.search.match_scope import MatchScope
+from kilocam.events.search.facets import MatchScope, merge_facets
 from kilocam.events.search.merging import divide_candidates, keep_best_matches
 from kilocam.events.search.query_parser import SearchQuery
 from kilocam.events.search.ranking import ALL_CANDIDATES, CandidateLimits, CandidateStarts
-from kilocam.events.types import (
-    AccessFilter,
-    ChangeCursor,
-    Event,
-    EventFilter,
-    ResultPage,
-    SearchMatch,
-)
 from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
 from kilocam.fleet.access.caller import Caller
 from kilocam.sites.calls.region_calls import CENTRAL, Regions

@@ -66,14 +66,16 @@ class RegionalReadsOpener:
         self._regions, self._shared = regions, SharedReads(regions, sources, boxes)
         self._inquiries = Inquiries(regions, sources.fleet)
 
-    async def open(self, caller: Caller) -> LocalReads:
-        """See `CallerReads.open`."""
-        return self._choose(Inquiry(caller, await self._regions.concerned(caller)))
-
     async def run(
-        self, caller: Caller, purpose: ReadPurpose, use: UseReads[Answer], cameras: Collection[str]
+        self,
+        caller: Caller,
+        use: UseReads[Answer],
+        purpose: ReadPurpose | None,
+        cameras: Collection[str],
     ) -> Answer:
         """See `CallerReads.run`."""
+        if purpose is None:
+            return await use(self._choose(Inquiry(caller, await self._regions.concerned(caller))))
         return await self._inquiries.run(caller, purpose, lambda e: use(self._choose(e)), cameras)
 
     def _choose(self, inquiry: Inquiry) -> LocalReads:
