@@ -13,8 +13,8 @@ RELEASED = {"likeness_problem", "likeness", "NotSoughtOut"}
 """Fields and schemas that other programs know."""
 ABOUT_DELIVERIES = (
     "ask/", "cli/bench/sight/", "core/types/camera_rules.py", "analysis/enrichments/parcels/",
-    "events/store/lasting_events.py", "fleet/rules.py", "installation/tenant_home.py",
-    "roles/analyst/",
+    "events/store/lasting_events.py", "fleet/rules.py", "alerts/sending/tenant_home.py",
+    "analysis/analyst/",
 )  # fmt: skip
 """Here a parcel is what a courier brings. Elsewhere it would be the wrong word for a piece."""
 
