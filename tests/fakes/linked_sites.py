@@ -54,7 +54,7 @@ class FakeSite:
 
     async def linked(self) -> LinkedSite:
         """The site as the central server knows it."""
-        sites = await self._centre.stores.site_links.sites("default")
+        sites = await self._centre.stores.site_links.directory.sites("default")
         return next(each for each in sites if each.name == self.name)
 
     async def report(self, **changes) -> None:

@@ -46,7 +46,6 @@ class CentralClient:
         self._settings = settings
         self._clock = clock
         self.route = CentralRoute(settings)
-        self._shown = self.route.shown
         self._client: httpx2.AsyncClient | None = None
         self._took_s = 0.0
         """Duration of the last request, without waiting for the limiter."""
@@ -56,11 +55,6 @@ class CentralClient:
         self._turn = 0
         self.part = MIN_PART_BYTES
         """Size of the next part of an upload: what can be sent in half a second."""
-
-    @property
-    def sent(self) -> int:
-        """Approximate number of bytes sent, with those of the tunnel."""
-        return self.limiter.sent
 
     async def __aenter__(self) -> Self:
         """The first request connects."""
@@ -160,12 +154,14 @@ class CentralClient:
             detail = str(content["detail"])[:300]  # Kilocam's own texts contain no secrets
         except (ValueError, KeyError, TypeError):
             raise OutputUnavailable(
-                f"{self._shown} answered with status {status}, but not like a Kilocam server; "
+                f"{self.route.shown} answered with status {status}, but not like a Kilocam server; "
                 "check edge.centre, and any proxy in front of the server"
             ) from None
         if status == 409:  # a late request of an earlier process was taken for newer
             self._run = str(uuid4())
-        text = f"{self._shown} answered with status {status}: {detail}{_REMEDIES.get(status, '')}"
+        text = (
+            f"{self.route.shown} answered with status {status}: {detail}{_REMEDIES.get(status, '')}"
+        )
         if status == 422 and "allow" in detail and answer.url.path.endswith("/report"):
             text += "; if its release is older than ours, upgrade it or remove edge.allow"
         if status in PERMANENT_STATUSES:  # not 404: the server may be older, or not Kilocam

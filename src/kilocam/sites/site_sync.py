@@ -3,7 +3,7 @@
 import asyncio
 import json
 import logging
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -136,8 +136,8 @@ class LocalSiteStatus:
             # Always the whole hour, so that the central server has one file for it, not sixty.
             hour_us = (from_us - _LATE_US) // HOUR_US * HOUR_US
             upload = FootageUpload(file, str(uuid5(self._machine, str(hour_us))))
-            await asyncio.to_thread(self._note_gaps, max(from_us - _LATE_US, first_us), to_us)
-            await asyncio.to_thread(upload.write, self._coverage(max(hour_us, first_us), to_us))
+            times = max(from_us - _LATE_US, first_us), max(hour_us, first_us), to_us
+            await asyncio.to_thread(self._write_coverage, upload, *times)
             self._upload = upload, from_us, to_us
         upload, from_us, to_us = self._upload
         try:
@@ -156,15 +156,15 @@ class LocalSiteStatus:
         await self._imports.report(central, file, from_us, first_us)
         await self._gaps.report(central, file, first_us)
 
-    def _note_gaps(self, from_us: int, to_us: int) -> None:
-        stored = self._archive.keys()
-        self._gaps.note([key for key in stored if key.tenant == self._tenant], from_us, to_us)
-
-    def _coverage(self, from_us: int, to_us: int) -> Iterator[bytes]:
+    def _write_coverage(
+        self, upload: FootageUpload, gaps_us: int, from_us: int, to_us: int
+    ) -> None:
+        """Also watches the gaps from `gaps_us` on; blocking."""
         # Cameras with stored footage: a recorder that has just started reports no cameras yet.
         stored = self._archive.keys()
         keys = [key for key in stored if key.tenant == self._tenant]
-        yield from coverage_records(self._archive, keys, from_us, to_us)
+        self._gaps.note(keys, gaps_us, to_us)
+        upload.write(coverage_records(self._archive, keys, from_us, to_us))
 
     def _read_progress(self) -> int:
         try:

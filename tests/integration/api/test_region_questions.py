@@ -244,7 +244,7 @@ async def test_mail_comes_from_the_api_and_names_a_silent_region(twins, monkeypa
             DigestService(stores.database, mail.BERLIN),
             mail.recorded,
             mail.in_berlin,
-            load_sites=stores.site_links.sites,
+            load_sites=stores.site_links.directory.sites,
         )
         mailer = regional_digest_mailer(settings, stores)
         for each in (control, mailer, mailer, mailer):

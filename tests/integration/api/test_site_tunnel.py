@@ -124,7 +124,7 @@ async def test_view_applies_the_masks_of_both_sides_until_the_site_retires(
         for camera in ("north-gate", "north-yard"):
             ok(await centre.admin().delete(f"/v1/cameras/{camera}"))
         await links.directory.reload("default")
-        assert await links.sites("default") == ()
+        assert await links.directory.sites("default") == ()
 
 
 @pytest.mark.full

@@ -14,8 +14,7 @@ from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import CENTRAL, Regions, central_id, locate
-from kilocam.sites.forwarding.dispatcher import Functions
-from kilocam.sites.forwarding.operations import begin_operation, central_status, key_header
+from kilocam.sites.forwarding.dispatcher import Dispatcher, Functions, central_status, key_header
 from kilocam.sites.forwarding.site_calls import AnyEndpoint, SiteCalls
 
 _LISTED_KINDS = frozenset({"keep_footage", "export", "apply_rule"})
@@ -25,8 +24,8 @@ _LISTED_KINDS = frozenset({"keep_footage", "export", "apply_rule"})
 class RegionCases:
     """The ways of cases, and of the list of operations. `own` is this server's endpoint."""
 
-    def __init__(self, calls: SiteCalls, regions: Regions) -> None:
-        self._calls = calls
+    def __init__(self, calls: SiteCalls, regions: Regions, dispatcher: Dispatcher) -> None:
+        self._calls, self._dispatcher = calls, dispatcher
         self._regions = regions
 
     def one(self, own: AnyEndpoint) -> Functions:
@@ -65,7 +64,7 @@ class RegionCases:
         return _central_case(site.name, answer) if isinstance(answer, CaseOut) else answer
 
     async def _begin(self, own: AnyEndpoint, caller: Caller, given: BaseModel) -> BaseModel:
-        return await begin_operation(self._calls, own, caller, *await self._locate(caller, given))
+        return await self._dispatcher.begin(own, caller, *await self._locate(caller, given))
 
     async def _locate(
         self, caller: Caller, given: BaseModel

@@ -11,7 +11,6 @@ from kilocam.fleet import SiteCameras
 from kilocam.recording.playback import MediaUrlKeys
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.forwarding.dispatcher import Dispatcher
-from kilocam.sites.forwarding.operations import RegionOperations
 from kilocam.sites.forwarding.site_calls import SiteCalls
 
 
@@ -23,7 +22,10 @@ def make_dispatcher(
     dispatcher = Dispatcher(calls, regions)
     by_camera, own = dispatcher.by_camera, dispatcher.own
     footage, rules = SiteFootage(calls, cameras, keys), SiteRules(calls, own)
-    setup, cases = SiteCameraSetup(calls, site_cameras, own), RegionCases(calls, regions)
+    setup, cases = (
+        SiteCameraSetup(calls, site_cameras, own),
+        RegionCases(calls, regions, dispatcher),
+    )
     dispatcher.ways |= {
         "media": by_camera(footage.media),
         "footage_ranges": by_camera(footage.ranges),
@@ -40,7 +42,6 @@ def make_dispatcher(
         "camera_restoration": by_camera(setup.restore),
         "case": cases.one,
         "case_list": cases.case_list,
-        "operation": RegionOperations(calls, regions).way,
         "operation_list": cases.operation_list,
     }
     return dispatcher

@@ -8,14 +8,10 @@ import asyncio
 from collections.abc import Iterator, Sequence
 from functools import partial
 
-from kilocam.alerts.outputs import (
-    Delivery,
-)
+from kilocam.alerts.outputs import Delivery
 from kilocam.core import CameraKey, SystemClock, now_us
 from kilocam.core.database import TenantDatabase
-from kilocam.events import (
-    labels_of_class,
-)
+from kilocam.events import labels_of_class
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import DocumentStore
 from kilocam.recording.log import Archive
@@ -111,7 +107,7 @@ async def _report(
             state,
             ready=True,
             behind_s=round(behind_s, 1),
-            sent=central.sent,
+            sent=central.limiter.sent,
             tunnels=tunnel.count if tunnel else 0,
         )
         await asyncio.sleep(1.0)

@@ -62,14 +62,6 @@ class SiteLinks:
         """Tunnels without a request."""
         return sum(not tunnel.stream_count for tunnel in self._tunnels.values())
 
-    async def sites(self, tenant: str) -> Sequence[LinkedSite]:
-        """All sites of a tenant, also those that are away."""
-        return await self.directory.sites(tenant)
-
-    async def site_of(self, tenant: str, camera: str) -> LinkedSite | None:
-        """The site of a camera; None if it is recorded here."""
-        return await self.directory.site_of(tenant, camera)
-
     def is_connected(self, site: LinkedSite) -> bool:
         """Whether the site has a tunnel to this process."""
         tunnel = self._tunnels.get((site.tenant, site.name))

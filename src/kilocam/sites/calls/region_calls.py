@@ -88,7 +88,9 @@ class Regions:
         """The regions with one of `cameras` (empty: any camera) that the caller sees."""
         if self._links is None or caller.is_forwarded:
             return ()
-        regions = [s for s in await self._links.sites(caller.tenant) if s.events == "stay"]
+        regions = [
+            s for s in await self._links.directory.sites(caller.tenant) if s.events == "stay"
+        ]
         if regions and (wanted := caller.narrow(tuple(cameras))):
             regions = [site for site in regions if not site.cameras.isdisjoint(wanted)]
         caller.asked_regions.update(site.name for site in regions)
@@ -256,7 +258,7 @@ async def locate(
 async def narrow_to_region(links: SiteLinks, fleet: Fleet, caller: Caller, region: str) -> Caller:
     """For `?region=`: the caller with only its cameras at a site, or at `CENTRAL`."""
     principal = caller.principal
-    by_site = {site.name: site.cameras for site in await links.sites(caller.tenant)}
+    by_site = {site.name: site.cameras for site in await links.directory.sites(caller.tenant)}
     if region == CENTRAL:
         every = frozenset(each.id for each in await fleet.camera_names(caller.tenant))
         cameras = every.difference(*by_site.values())

@@ -4,18 +4,22 @@ Only the functions of an endpoint are replaced. So REST, MCP and questions autho
 as for any camera, and the site does both again.
 """
 
-from collections.abc import Awaitable, Callable
+import asyncio
+from collections.abc import AsyncGenerator, Awaitable, Callable
+from contextlib import aclosing
 from functools import partial
 from typing import Any, Literal, TypeAlias
 
 from pydantic import BaseModel
 
 from kilocam.fleet import InvalidField
+from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access.long_calls import OperationStatus
 from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access.rate_limit import ConcurrencyLimit
 from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.forwarding.operations import begin_operation
+from kilocam.sites.calls.region_calls import Regions, central_id, locate
 from kilocam.sites.forwarding.site_calls import AnyEndpoint, SiteCalls
 
 Runs = Literal[
@@ -23,6 +27,7 @@ Runs = Literal[
     "at_site",  # of the camera in its path
     "at_region",  # the same, if that site keeps its events
     "at_analysis",  # the same, also at a site that allows more than watching
+    "operation",  # at the region in the id of an operation
     # Special ways, in which both servers have a part:
     "media",
     "footage_ranges",
@@ -39,7 +44,6 @@ Runs = Literal[
     "camera_restoration",
     "case",
     "case_list",
-    "operation",
     "operation_list",
 ]
 Functions: TypeAlias = dict[str, Any]
@@ -48,6 +52,8 @@ has its own signature."""
 Way: TypeAlias = Callable[[AnyEndpoint], Functions]
 _Handler: TypeAlias = Callable[[AnyEndpoint, Caller, LinkedSite, Any], Awaitable[object]]
 """Answers for the camera of a site. `Any`, here and below: the endpoint's input."""
+_FOLLOW_S = 1.0
+_MAX_FOLLOWERS = 50
 
 
 class Dispatcher:
@@ -56,6 +62,8 @@ class Dispatcher:
     def __init__(self, calls: SiteCalls, regions: Regions) -> None:
         self._calls = calls
         self._regions = regions
+        busy = f"{_MAX_FOLLOWERS} clients follow operations of regions; try again later"
+        self._followers = ConcurrencyLimit(_MAX_FOLLOWERS, partial(Problem, 503, "busy", busy))
         self.own: dict[str, AnyEndpoint] = {}
         """The endpoints by name, as this server answers them."""
         self.ways: dict[Runs, Way] = {
@@ -64,6 +72,10 @@ class Dispatcher:
             "at_region": self._there_if(lambda site: site.events == "stay"),
             # A site that only lets users watch keeps its event; then the copy here is corrected.
             "at_analysis": self._there_if(lambda e: e.events == "stay" or e.allow != "view"),
+            "operation": lambda own: {
+                "call": partial(self._call_operation, own),
+                "stream": own.stream and partial(self._follow_operation, own),
+            },
         }
 
     def route(self, own: AnyEndpoint, runs: Runs) -> Functions:
@@ -77,6 +89,19 @@ class Dispatcher:
             "call": partial(self._call, handler, own),
             "begin": own.begin and partial(self._begin, own),
         }
+
+    async def begin(
+        self, own: AnyEndpoint, caller: Caller, site: LinkedSite | None, given: BaseModel
+    ) -> BaseModel:
+        """Begin an operation at a region, or without one here. Only that server stores it."""
+        if site is None:
+            assert own.begin is not None
+            return await own.begin(caller, given)
+        headers = {"Prefer": "respond-async", **key_header(caller)}
+        begun = await self._calls.call(
+            caller, site, own, given, headers=headers, gives=OperationStatus
+        )
+        return central_status(site, begun)
 
     def _there_if(self, is_there: Callable[[LinkedSite], bool]) -> Way:
         async def answer(own: AnyEndpoint, caller: Caller, site: LinkedSite, given: Any) -> object:
@@ -96,12 +121,39 @@ class Dispatcher:
         return await own.call(caller, given)
 
     async def _begin(self, own: AnyEndpoint, caller: Caller, given: Any) -> BaseModel:
-        region = await self._regions.of_camera(caller, given.id)
-        return await begin_operation(self._calls, own, caller, region, given)
+        return await self.begin(own, caller, await self._regions.of_camera(caller, given.id), given)
+
+    async def _call_operation(self, own: AnyEndpoint, caller: Caller, given: Any) -> Any:
+        site, given = await locate(self._regions, caller, given)
+        if site is None:
+            return await own.call(caller, given)
+        if own.gives is BinaryAnswer:
+            return await self._calls.call(caller, site, own, given)
+        status = await self._calls.call(caller, site, own, given, gives=OperationStatus)
+        return central_status(site, status)
+
+    async def _follow_operation(
+        self, own: AnyEndpoint, caller: Caller, given: Any
+    ) -> AsyncGenerator[tuple[str, str], None]:
+        if (await locate(self._regions, caller, given))[0] is None:
+            assert own.stream is not None
+            async with aclosing(own.stream(caller, given)) as states:
+                async for state in states:
+                    yield state
+            return
+        with self._followers.hold():
+            while True:
+                status: OperationStatus = await self._call_operation(own, caller, given)
+                yield "operation", status.model_dump_json(by_alias=True)
+                if status.state not in ("queued", "running"):
+                    return
+                await asyncio.sleep(_FOLLOW_S)
 
     async def _named_site(self, caller: Caller, name: str) -> LinkedSite:
         """The site in the field `site`; raises unless it allows set-up."""
-        sites = () if caller.is_forwarded else await self._calls.links.sites(caller.tenant)
+        sites = (
+            () if caller.is_forwarded else await self._calls.links.directory.sites(caller.tenant)
+        )
         for site in sites:
             if site.name == name:
                 need_admin(site)
@@ -118,3 +170,21 @@ def need_admin(site: LinkedSite) -> None:
             "forbidden",
             f'site {site.name} allows no set-up from here: set edge.allow = "admin" at the site',
         )
+
+
+def key_header(caller: Caller) -> dict[str, str]:
+    """With it, the region recognises a repeated request."""
+    return {"Idempotency-Key": caller.key} if caller.key else {}
+
+
+def central_status(site: LinkedSite, status: OperationStatus) -> OperationStatus:
+    """The page follows the links of a result, so they are made here."""
+    id_, result = central_id(site.name, status.id), dict(status.result)
+    if "url" in result:
+        result["url"] = f"/v1/operations/{id_}/file?tenant={site.tenant}"
+    if "link" in result:
+        result["id"] = central_id(site.name, result.get("id"))
+        result["link"] = f"#/saved/{result['id']}"
+    if result.get("case"):
+        result["case"] = central_id(site.name, result["case"])
+    return status.model_copy(update={"id": id_, "result": result})

@@ -184,7 +184,7 @@ class SiteCalls:
         """The site that answers for a camera; None: this server does."""
         if caller.is_forwarded:
             return None
-        site = await self.links.site_of(caller.tenant, camera)
+        site = await self.links.directory.site_of(caller.tenant, camera)
         return site if site is not None and site.allow != "none" else None
 
     async def call(

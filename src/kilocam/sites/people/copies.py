@@ -17,16 +17,18 @@ from typing import Annotated
 
 from pydantic import Field, FiniteFloat
 
-from kilocam.core import KilocamError, RetryDelay, SystemClock
+from kilocam.core import Clock, KilocamError, RetryDelay, SystemClock
 from kilocam.core.cache import Cache
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.failures import task_failure
+from kilocam.core.settings import EdgeSettings
 from kilocam.core.types.api_model import Nothing
-from kilocam.core.units import MINUTE_US
+from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.events.store.faces import EventFaceStore, clear_person
-from kilocam.fleet import DocumentStore, FleetNotFound, Principal, Role
+from kilocam.fleet import SYSTEM, DocumentStore, FleetConflict, FleetNotFound, Principal, Role
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.documents import Document
 from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.fleet.people.types import (
@@ -46,6 +48,8 @@ _ASK_AGAIN_US = 5 * MINUTE_US
 _log = logging.getLogger(__name__)
 PersonId = Annotated[str, Field(pattern="^[0-9a-z-]{1,63}$")]
 FaceNumbers = Annotated[Sequence[FiniteFloat], Field(min_length=128, max_length=128)]
+GONE_US = 7 * DAY_US
+"""A machine that has not renewed its link for so long is taken to be gone."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -108,7 +112,11 @@ class SitePeople:
 
     async def find_sites(self, tenant: str, cameras: Collection[str]) -> set[str]:
         """The sites of some cameras; raises 403 if one does not allow this."""
-        sites = [e for e in await self._links.sites(tenant) if not e.cameras.isdisjoint(cameras)]
+        sites = [
+            e
+            for e in await self._links.directory.sites(tenant)
+            if not e.cameras.isdisjoint(cameras)
+        ]
         for each in sites:
             _check_allowance(each)
         return {each.name for each in sites}
@@ -128,7 +136,9 @@ class SitePeople:
         """Send what has changed, and return the sites that have not got it. Health names them."""
         async with self._locks[tenant]:
             settings = await self._stores.documents.get_or(tenant, FaceSettings())
-            sites = [e for e in await self._links.sites(tenant) if e.name in settings.sites]
+            sites = [
+                e for e in await self._links.directory.sites(tenant) if e.name in settings.sites
+            ]
             people = await self._stores.list_people(tenant) if sites else []
             done = await asyncio.gather(*(self._update_site(e, settings, people) for e in sites))
         return [site.name for site, is_done in zip(sites, done, strict=True) if not is_done]
@@ -238,3 +248,59 @@ def _server(tenant: str) -> Caller:
     """It passes on what an administrator has chosen."""
     who = Principal(tenant=tenant, role=Role.ADMIN, subject="server/people", name="Known names")
     return Caller(tenant=tenant, principal=who)
+
+
+class CentralLink(Document):
+    """The machine that lets a central server store vectors. Its id is the tenant."""
+
+    KIND = "central link"
+
+    machine: str = ""
+    """Empty if an earlier release has stored the vectors."""
+    seen_us: int
+
+
+@dataclass(slots=True, kw_only=True)
+class CentralLinkWatch:
+    """Drops a site's copies when no central server could remove them any more.
+
+    Each machine with an API has one. Of several machines only one has `[edge]`, so the database
+    remembers which one that is.
+    """
+
+    people: SitePeople
+    documents: DocumentStore
+    clock: Clock
+    edge: EdgeSettings
+    machine: str
+    is_shared: bool
+    _has_checked: bool = False
+    """The first check lets no link expire, because all machines may have been off."""
+
+    async def run(self) -> None:
+        """Check each hour, until cancelled."""
+        await asyncio.sleep(10)  # the database may still be starting
+        retry = RetryDelay(_log, "checking copies of known people", first_s=10, longest_s=60)
+        await retry.repeat(self.check, every_s=3600)
+
+    async def check(self) -> None:
+        """Renew this machine's link, and drop the copies of those that have ended."""
+        links = {each.id: each for each in await self.documents.list(SYSTEM, CentralLink)}
+        for tenant in {*links, self.edge.tenant}:
+            new = CentralLink(id=tenant, seen_us=self.clock.wall_us())
+            is_linked_here = bool(self.edge.centre) and tenant == self.edge.tenant
+            if is_linked_here and self.edge.allow == "admin":
+                await self.documents.put(SYSTEM, new.replace(machine=self.machine))
+            elif is_linked_here or not self.is_shared or self._has_ended(links.get(tenant)):
+                await self.people.drop_copies(tenant)
+                await self.documents.remove(SYSTEM, CentralLink, tenant)
+            elif tenant not in links and await self.people.has_copies(tenant):
+                with suppress(FleetConflict):
+                    await self.documents.put(SYSTEM, new, replace=False)
+        self._has_checked = True
+
+    def _has_ended(self, link: CentralLink | None) -> bool:
+        if link is None:
+            return False
+        is_old = self._has_checked and self.clock.wall_us() - link.seen_us > GONE_US
+        return is_old or link.machine == self.machine

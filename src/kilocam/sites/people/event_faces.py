@@ -85,7 +85,7 @@ class EventFaces:
     async def sample(self, caller: Caller, event: Event) -> FaceSample:
         """The face of an event; raises 409 if its camera is not switched on."""
         await self._check(caller, event)
-        if site := await self._links.site_of(caller.tenant, event.camera):
+        if site := await self._links.directory.site_of(caller.tenant, event.camera):
             found = await self._sample.at(caller, site, event.id)
         else:
             found = await self._sample_here(caller, event.id)
@@ -95,7 +95,7 @@ class EventFaces:
     async def name(self, caller: Caller, event: Event, person_id: str) -> None:
         """Give the event the name that a user has chosen for it."""
         await self._store.name_event(CameraKey(caller.tenant, event.camera), event.id, person_id)
-        if site := await self._links.site_of(caller.tenant, event.camera):
+        if site := await self._links.directory.site_of(caller.tenant, event.camera):
             with suppress(KilocamError):  # the enrolment holds, and its answer names a silent site
                 await self._name.at(caller, site, _Naming(event.id, person_id))
 
@@ -104,7 +104,7 @@ class EventFaces:
         key = await self._check(caller, event)
         if event.face != FACE_KNOWN:
             return
-        if site := await self._links.site_of(caller.tenant, event.camera):
+        if site := await self._links.directory.site_of(caller.tenant, event.camera):
             try:
                 await self._name.at(caller, site, _Naming(event.id, None))
             except Problem as problem:

@@ -35,7 +35,9 @@ class AllAbilities:
         caller: Caller,
         ask: Callable[[Caller, LinkedSite], Awaitable[list[CameraAbility] | None]],
     ) -> tuple[Sequence[CameraAbility], frozenset[str]]:
-        sites = () if caller.is_forwarded else await self._regions.links.sites(caller.tenant)
+        sites = (
+            () if caller.is_forwarded else await self._regions.links.directory.sites(caller.tenant)
+        )
         sites = [each for each in sites if any(map(caller.principal.sees, each.cameras))]
         own = await self._own(caller, Nothing())
         found = [each for each in own if not any(each.camera in site.cameras for site in sites)]

@@ -50,7 +50,9 @@ def site_check(regions: Regions, health: HealthService) -> HealthCheck:
 
     async def find(tenant: str) -> list[HealthFinding]:
         try:
-            sites = [each for each in await regions.links.sites(tenant) if each.allow != "none"]
+            sites = [
+                each for each in await regions.links.directory.sites(tenant) if each.allow != "none"
+            ]
         except KilocamError:  # the check of the database reports it
             sites = []
         found = await asyncio.gather(*map(ask, sites))

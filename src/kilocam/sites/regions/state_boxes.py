@@ -52,7 +52,9 @@ class StateBoxLookup:
         little but the names of its boxes, so the last known ones will do if it is slow or away.
         """
         wanted = frozenset(caller.narrow(cameras))
-        sites = () if caller.is_forwarded else await self._regions.links.sites(caller.tenant)
+        sites = (
+            () if caller.is_forwarded else await self._regions.links.directory.sites(caller.tenant)
+        )
         asked = (
             self._of_site(caller, each, is_awaited=awaits_sites)
             for each in sites

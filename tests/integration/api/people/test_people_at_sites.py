@@ -23,7 +23,7 @@ from kilocam.sites.calls import links
 from kilocam.sites.calls import region_calls as regions
 from kilocam.sites.event_deliveries import SiteEventSource
 from kilocam.sites.people import copies
-from kilocam.sites.people.central_link import GONE_US, CentralLinkWatch
+from kilocam.sites.people.copies import GONE_US, CentralLinkWatch
 
 pytestmark = pytest.mark.asyncio
 

@@ -55,6 +55,8 @@ class SiteListEndpoints(EndpointSet):
                 connected=self._links.is_connected(site),
                 cameras=sorted(filter(principal.sees, site.cameras - site.removed)),
             )
-            for site in sorted(await self._links.sites(caller.tenant), key=lambda site: site.name)
+            for site in sorted(
+                await self._links.directory.sites(caller.tenant), key=lambda site: site.name
+            )
         ]
         return SiteList(items=[each for each in items if each.cameras or principal.cameras is None])

@@ -109,7 +109,7 @@ class ExternalEventEndpoints(EndpointSet):
             text=" ".join((given.text or "").split()),
         )
         _check(caller, event)
-        site = await self._regions.links.site_of(caller.tenant, event.camera)
+        site = await self._regions.links.directory.site_of(caller.tenant, event.camera)
         if site is not None and (site.events == "stay" or site.allow in ("operate", "admin")):
             return event_out(await self._at_site.at(caller, site, event))
         return event_out(await self._save(caller, event))

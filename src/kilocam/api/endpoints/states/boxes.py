@@ -187,7 +187,7 @@ class StateBoxEndpoints(EndpointSet):
     async def add(self, caller: Caller, given: AddStateBox) -> StateBoxOut:
         """Add a box without examples."""
         await self.fleet.camera(caller.tenant, given.id)
-        if site := await self.sites.site_of(caller.tenant, given.id):
+        if site := await self.sites.directory.site_of(caller.tenant, given.id):
             detail = f"site {site.name} analyses this camera: sign in there, or set edge.allow"
             raise Problem(409, "conflict", detail)
         box, states = _check_box(given.box), _check_states(given.states)

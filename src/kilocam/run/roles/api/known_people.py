@@ -14,8 +14,7 @@ from kilocam.fleet import Keyring
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.run.installation.installation import Installation
 from kilocam.run.roles.api.stores import ApiStores
-from kilocam.sites.people.central_link import CentralLinkWatch
-from kilocam.sites.people.copies import PeopleStores, SitePeople
+from kilocam.sites.people.copies import CentralLinkWatch, PeopleStores, SitePeople
 from kilocam.sites.people.event_faces import EventFaces
 from kilocam.sites.regions.event_lookup import EventLookup
 

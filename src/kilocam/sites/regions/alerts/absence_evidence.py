@@ -80,7 +80,9 @@ class RegionEvidence:
         self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int
     ) -> list[str]:
         """See `AbsenceEvidence`."""
-        sites = [e for e in await self._regions.links.sites(tenant) if e.cameras & {*cameras}]
+        sites = [
+            e for e in await self._regions.links.directory.sites(tenant) if e.cameras & {*cameras}
+        ]
 
         async def ask(site: LinkedSite) -> frozenset[str]:
             # The zones of a site that sends its events are drawn here.
