@@ -24,6 +24,7 @@ from pathlib import Path
 import httpx
 import numpy as np
 from testlib.consistency_check import open_transaction
+from testlib.ledger_queries import picture_taken_us
 from testlib.model_cache import added_models
 from testlib.people_scenes import FPS, HEIGHT, WIDTH, quiet
 from testlib.report import (
@@ -142,7 +143,7 @@ def _measure(it: RunningKilocam, chosen: Sequence[SetPicture], sentence: str) ->
     events = asyncio.run(_read_events(it))
     it.end_cameras()
     shown_us = [
-        it.ledger.picture_us(0, frame, near_us=begun_us + frame * 1_000_000 // FPS)
+        picture_taken_us(it.ledger, 0, frame, near_us=begun_us + frame * 1_000_000 // FPS)
         for frame in map(_first_frame, range(len(chosen)))
     ]
     turns = [

@@ -24,6 +24,7 @@ from typing import Any
 
 from testlib.answer_check import AnswerText, is_affirmative, is_correct
 from testlib.ask_footage import ACTION_S, FPS, LEAD_S, LOOP_S, QUIET_S, QuestionFootage
+from testlib.ledger_queries import picture_taken_us
 from testlib.measurements import recording_kilocam
 from testlib.model_cache import added_models
 from testlib.report import Check, at_least, at_most, parse_options, percentile, print_checks
@@ -85,7 +86,7 @@ def _action_starts(it: RunningKilocam, films: QuestionFootage) -> dict[str, floa
     ledger, now_us = Ledger.load(file), time.time_ns() // 1000
     numbers = {name: films.names.index(name) for name in films.once}
     return {
-        name: ledger.picture_us(number, LEAD_S * FPS, near_us=now_us) / 1e6
+        name: picture_taken_us(ledger, number, LEAD_S * FPS, near_us=now_us) / 1e6
         for name, number in numbers.items()
     }
 

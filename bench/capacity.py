@@ -35,6 +35,7 @@ from itertools import pairwise
 import psutil
 from bench.machine_speed import key_frame_ms
 from testlib.consistency_check import StoredWindow, check_consistency, longest_pauses_s
+from testlib.ledger_queries import find_shown_picture
 from testlib.measurements import (
     AnalysisRun,
     EventListener,
@@ -169,7 +170,7 @@ def _evaluate_delays(
     live, late = [], []
     for each in counted:
         # The log's clock may be slightly behind the camera's clock.
-        shown = it.ledger.picture_at(int(each.camera[3:]), each.start_us + 1000)
+        shown = find_shown_picture(it.ledger, int(each.camera[3:]), each.start_us + 1000)
         if shown is not None:
             delays = late if catch_up.contains(each.camera, each.start_us + 1000) else live
             delays.append((each.received_us - shown.taken_us) / 1e6)

@@ -27,6 +27,7 @@ import av
 import numpy as np
 from numpy.typing import NDArray
 from PIL import Image, ImageDraw, ImageFont
+from testlib.ledger_queries import picture_taken_us
 from testlib.measurements import recording_kilocam
 from testlib.report import at_most, parse_options, percentile, print_result, within
 from testlib.running_kilocam import RunningKilocam
@@ -276,7 +277,7 @@ def shows_moment(found: dict[str, Any], kind: str, camera: int, moment_us: int) 
 def shown_times(ledger: Ledger, camera: int, from_us: int, to_us: int) -> list[int]:
     """Times in [from, to) at which the sign appeared or the speech began."""
     found = {
-        ledger.picture_us(camera, SHOWN_S * FPS, near_us=near_us)
+        picture_taken_us(ledger, camera, SHOWN_S * FPS, near_us=near_us)
         for near_us in range(from_us, to_us + LOOP_S * 1_000_000, LOOP_S * 500_000)
     }
     return sorted(at for at in found if from_us <= at < to_us)

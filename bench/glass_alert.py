@@ -13,6 +13,7 @@ import tempfile
 from pathlib import Path
 
 import numpy as np
+from testlib.ledger_queries import picture_taken_us
 from testlib.made_sounds import FPS, RATE, write_g711_film
 from testlib.measurements import recording_kilocam
 from testlib.page_user import PASSWORD, SIZES, Person, launch_chromium
@@ -89,7 +90,9 @@ def main() -> int:
         shown = _watch(it, Person(context, "glass", faults), options.times)
         metrics = it.get("/metrics").decode()
         it.end_cameras()
-        broken_us = [it.ledger.picture_us(0, _BREAK_S * FPS, near_us=each) for each, _ in shown]
+        broken_us = [
+            picture_taken_us(it.ledger, 0, _BREAK_S * FPS, near_us=each) for each, _ in shown
+        ]
     delays_s = [round((at - us) / 1e6, 1) for (_, at), us in zip(shown, broken_us, strict=True)]
     loops = np.round(np.diff(broken_us) / 1e6 / _LOOP_S)
     turn_ms = _counter(metrics, "sounds", "cost_us") / _counter(metrics, "sounds", "turns") / 1000

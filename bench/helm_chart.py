@@ -22,6 +22,7 @@ from typing import Any
 
 from testlib.cluster import Cluster, running_cluster
 from testlib.helm_chart import Manifest, prepare_pod, render, rendered_secrets, workloads
+from testlib.ledger_queries import find_sending_gaps
 from testlib.monitoring_files import ALERTS, dashboard_queries
 from testlib.ports import free_port
 from testlib.process_tree import process_family, signal_processes
@@ -220,7 +221,9 @@ def main() -> int:
         begin_us, statuses = now_us(), [leaving.delete()]
         wait_until(lambda: recording(staying) == CAMERAS, 60, "the cameras of the removed pod")
         end_us, ledger = now_us(), cameras.stop()
-        gaps = [gap for n in range(CAMERAS) for gap in ledger.missing(n, begin_us, end_us)]
+        gaps = [
+            gap for n in range(CAMERAS) for gap in find_sending_gaps(ledger, n, begin_us, end_us)
+        ]
         pause_s = max((gap.end_us - gap.start_us for gap in gaps), default=0) / 1e6
         statuses += [pod.delete() for pod in pods if pod is not leaving]
         return print_checks(

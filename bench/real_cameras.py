@@ -25,6 +25,7 @@ from dataclasses import dataclass, field, replace
 from itertools import cycle, islice
 
 from testlib import real_films
+from testlib.ledger_queries import picture_taken_us
 from testlib.measurements import (
     EventListener,
     ReportedEvent,
@@ -151,7 +152,7 @@ def _match_appearances(
             continue
         middle_us = from_us + LOOP_S * 500_000
         stream = number * len(camera.films)
-        at_us = it.ledger.picture_us(stream, camera.appears_at, near_us=middle_us)
+        at_us = picture_taken_us(it.ledger, stream, camera.appears_at, near_us=middle_us)
         received = [
             each.received_us
             for each in events

@@ -21,6 +21,7 @@ from typing import Any
 import av
 import httpx
 from testlib.cluster import Machine, running_cluster
+from testlib.frame_numbers import read_frame_number
 from testlib.report import (
     Check,
     at_least,
@@ -39,7 +40,6 @@ from kilocam.cameras.simulate import CameraGroup
 from kilocam.core import format_time, now_us
 from kilocam.fleet import Role
 from kilocam.media.codecs import PatternSpec
-from kilocam.media.codecs.pattern_generator import read_frame_number
 from kilocam.sites.calls.admission import CentralCaller
 
 STREAM = PatternSpec(bitrate_kbps=1000, strict_cbr=True, seconds=20)

@@ -28,13 +28,13 @@ from pathlib import Path
 from testlib.clock import FakeClock
 from testlib.event_times import FakeEventTimes
 from testlib.footage import T0
+from testlib.frame_numbers import read_frame_number
 from testlib.report import Check, at_least, at_most, parse_options, percentile, print_checks
 from testlib.s3 import S3Server
 from testlib.two_weeks_model import DAY_US, DAYS, FILE_US, MINUTE_US, Fleet
 
 from kilocam.cli.bench.recorder_process import wait_until
 from kilocam.core import CameraKey, GapCause
-from kilocam.media.codecs import read_frame_number
 from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
 from kilocam.recording.evidence.clip_stores import BucketClips
 from kilocam.recording.log import Archive, LogOptions, LogWriter, Thinner, list_names, log_files

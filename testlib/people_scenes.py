@@ -12,6 +12,7 @@ from fractions import Fraction
 from itertools import chain, islice
 
 from testlib.consistency_check import StoredWindow
+from testlib.ledger_queries import picture_taken_us
 from testlib.measurements import ReportedEvent
 from testlib.report import percentile
 
@@ -181,7 +182,7 @@ def appearances(ledger: Ledger, camera: int, from_us: int, to_us: int) -> list[i
     """Times in [from, to) at which people appeared, without those too close to the end."""
     loop_us = (EMPTY_S + BUSY_S) * 1_000_000
     moments = {
-        ledger.picture_us(camera, EMPTY_S * FPS, near_us=near_us)
+        picture_taken_us(ledger, camera, EMPTY_S * FPS, near_us=near_us)
         for near_us in range(from_us, to_us + loop_us, loop_us // 2)
     }
     return sorted(at for at in moments if from_us <= at < to_us - END_S * 1e6)

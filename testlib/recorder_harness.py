@@ -16,6 +16,8 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
+from testlib.ledger_queries import compare_packets, expected_packets
+
 from kilocam.analysis import cache_directory
 from kilocam.cameras.simulate import CameraGroup, Ledger, SimulatedFleet
 from kilocam.cli.bench.lost_packets import (
@@ -113,7 +115,7 @@ def compare_with_ledger(
                 differences.append(f"{camera_id(camera)}: session {session.session} has no sender")
                 continue
             unseen.discard(record.connection)
-            found = ledger.compare(camera, record.connection, stored_packets(pieces))
+            found = compare_packets(ledger, camera, record.connection, stored_packets(pieces))
             count += sum(piece.packets for piece in pieces)
             connections += 1
             if found is not None:
@@ -122,7 +124,7 @@ def compare_with_ledger(
                     f"({record.reason}): {found}"
                 )
         for number in unseen:
-            sent = sum(1 for _ in ledger.expected_packets(camera, number))
+            sent = sum(1 for _ in expected_packets(ledger, camera, number))
             if sent:
                 differences.append(f"{camera_id(camera)}, connection {number}: all {sent} missing")
     return LedgerComparison(connections, count, differences)

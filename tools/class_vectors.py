@@ -9,20 +9,32 @@ from collections.abc import Callable
 from pathlib import Path
 
 import numpy as np
+from numpy.typing import NDArray
 from testlib.large_models import large_models_directory
 
 from kilocam.analysis.enrichments.embeddings.text_model import TextEmbedder
 from kilocam.analysis.enrichments.embeddings.types import TextEmbeddingTask
 from kilocam.analysis.enrichments.parcels import classifier
 from kilocam.analysis.enrichments.strong_look import crop_classifier
-from kilocam.analysis.enrichments.strong_look.crop_classifier import (
-    CLASS_TEXTS,
-    VECTORS_FILE,
-    class_vector,
-)
+from kilocam.analysis.enrichments.strong_look.crop_classifier import CLASS_TEXTS, VECTORS_FILE
 from kilocam.analysis.models.manifest import ModelManifest, load_model
 from kilocam.events.kinds.analysis_results import Vector
 from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
+
+_TEMPLATES = (
+    "{}",
+    "a photo of {}.",
+    "security camera footage of {}.",
+    "a blurry photo of {}.",
+    "night vision footage of {}.",
+)
+"""Their mean depends less on the picture's style than any one (Radford and others 2021, 3.1.4)."""
+
+
+def class_vector(text: str, embed: Callable[[str], Vector]) -> NDArray[np.float64]:
+    """The embedding of one of `CLASS_TEXTS`, of length 1."""
+    mean = np.mean([embed(template.format(text)) for template in _TEMPLATES], axis=0)
+    return np.asarray(mean / np.linalg.norm(mean), np.float64)
 
 
 def write_vectors(manifest: ModelManifest, embed: Callable[[str], Vector]) -> None:

@@ -12,6 +12,7 @@ import av
 import numpy as np
 import pytest
 from testlib.audio_samples import Codec, film_with_sound, onset, pitch
+from testlib.ledger_queries import picture_taken_us
 from testlib.recorder_harness import (
     EVER,
     compare_with_ledger,
@@ -124,7 +125,7 @@ def test_recorded_audio_is_in_sync_with_video(recorded: Recorded, number: int) -
 
 def with_its_picture(recorded: Recorded, number: int, begin_us: int) -> bool:
     """Whether the tone begins with the key frame it begins with in the film, as both are kept."""
-    taken_us = recorded.ledger.picture_us(number, TONE_BEGINS, near_us=begin_us)
+    taken_us = picture_taken_us(recorded.ledger, number, TONE_BEGINS, near_us=begin_us)
     keys = [piece.key_us for _, piece in recorded.archive.pieces(key(number), *EVER)]
     apart_us = min(abs(begin_us - key_us) for key_us in keys if abs(key_us - taken_us) < LATE_US)
     return apart_us < NEAR_US

@@ -11,10 +11,10 @@ from typing import Any
 import av
 import numpy as np
 from playwright.sync_api import Page, Route
+from testlib.frame_numbers import read_frame_number
 from tests.acceptance.page.shared_system import RunningSystem, numbers_near
 
 from kilocam.core import format_time
-from kilocam.media.codecs import read_frame_number
 
 NewPage = Callable[..., Page]
 """The fixture `new_page`."""

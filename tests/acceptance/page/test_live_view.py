@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 from playwright.sync_api import Page, Route, expect
+from testlib.ledger_queries import picture_taken_us
 from tests.acceptance.page.screen import ScreenPicture, eventually, grab, open_camera
 from tests.acceptance.page.shared_system import RunningSystem
 
@@ -37,7 +38,7 @@ def live_samples(page: Page, camera: int, count: int = 12) -> Iterator[ScreenPic
 def behind_s(system: RunningSystem, camera: int, seen: ScreenPicture) -> float:
     """How long ago the camera saw what the screen shows, by the ledger."""
     assert seen.number is not None
-    taken_us = system.ledger.picture_us(camera, seen.number, near_us=seen.at_us)
+    taken_us = picture_taken_us(system.ledger, camera, seen.number, near_us=seen.at_us)
     return (seen.at_us - taken_us) / 1e6
 
 

@@ -14,10 +14,10 @@ import pytest
 from mcp import Client, MCPError
 from mcp.client.streamable_http import streamable_http_client
 from mcp.types import BlobResourceContents
+from testlib.frame_numbers import read_frame_number
 from tests.acceptance.page.shared_system import RunningSystem, numbers_near, see
 
 from kilocam.core import format_time
-from kilocam.media.codecs import read_frame_number
 
 S = 1_000_000
 

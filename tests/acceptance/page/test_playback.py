@@ -7,6 +7,7 @@ from itertools import pairwise
 
 import pytest
 from playwright.sync_api import Page, expect
+from testlib.ledger_queries import picture_taken_us
 from tests.acceptance.page.screen import (
     ScreenPicture,
     advance_until,
@@ -57,7 +58,7 @@ def test_playback_shows_the_picture_of_the_chosen_moment(page: Page, system: Run
     def shows(wanted_us: int) -> bool:
         seen = grab(page, "past")
         assert seen.number is not None
-        taken_us = system.ledger.picture_us(1, seen.number, near_us=wanted_us)
+        taken_us = picture_taken_us(system.ledger, 1, seen.number, near_us=wanted_us)
         print(f"asked {wanted_us}, page says {seen.now_us}, ledger says {taken_us}")
         return abs(seen.now_us - wanted_us) <= 200_000 and abs(taken_us - seen.now_us) <= 200_000
 

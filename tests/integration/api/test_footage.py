@@ -10,11 +10,11 @@ import av
 import httpx
 import numpy as np
 import pytest
+from testlib.frame_numbers import read_frame_number
 from tests.integration.api.conftest import SPEC, GatewayFixture, Stored
 
 from kilocam.core import CameraKey, format_time
 from kilocam.core.types.reported_status import ReportedCameraStatus
-from kilocam.media.codecs import read_frame_number
 
 pytestmark = pytest.mark.asyncio
 

@@ -13,6 +13,7 @@ import av
 import httpx
 import numpy as np
 import pytest
+from testlib.frame_numbers import read_frame_number
 from tests.integration.api.conftest import GatewayFixture, ServedGateway
 from tests.integration.api.test_footage import at, between
 from typing_extensions import override
@@ -25,7 +26,7 @@ from kilocam.core.types.camera_rules import Redactions
 from kilocam.events.visibility import mask_access
 from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.fleet import Role
-from kilocam.media.codecs import Pixels, read_frame_number
+from kilocam.media.codecs import Pixels
 
 pytestmark = pytest.mark.asyncio
 NUMBER = (((0.0, 0.0), (1.0, 0.0), (1.0, 0.2), (0.0, 0.2)),)

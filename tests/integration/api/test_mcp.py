@@ -22,6 +22,7 @@ from mcp.client.streamable_http import streamable_http_client
 from mcp.types import BlobResourceContents, ImageContent, ResourceLink, TextContent
 from PIL import Image
 from testlib.footage import FootageSpec, Outage, store_footage
+from testlib.frame_numbers import read_frame_number
 from testlib.postgres import Installation, PostgresServer
 from testlib.sample_windows import GATE, T0, VERSION, S, make_contribution, make_result
 from tests.fakes.mounted_routes import mount, mount_endpoints
@@ -47,7 +48,6 @@ from kilocam.fleet import CameraInput, Fleet, Keyring, KeyUse, Role
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.accounts.sessions import SessionManager
-from kilocam.media.codecs import read_frame_number
 from kilocam.recording.log import Archive
 from kilocam.recording.playback import MediaUrlKeys, Playback
 from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS

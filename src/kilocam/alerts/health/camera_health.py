@@ -21,18 +21,18 @@ from kilocam.core.types.reported_status import (
     ReportedCameraStatus,
     offline_reason,
 )
+from kilocam.core.units import SECOND_US
 from kilocam.events import CameraFaultStore
 from kilocam.events.kinds.reported_events import FaultLabel, FaultVerdict
 from kilocam.fleet.watched_cameras import load_watched_cameras
 from kilocam.recording.playback import FootageTimeline
 
-S = 1_000_000
 _CHECK_S = 3.0, 7.0
 """The interval varies, or each sample of a bit rate could miss the camera's key frame."""
-_SAVE_RATES_US = 300 * S
-_LOOK_BACK_US = 300 * S, 7 * 86_400 * S
-_LOOK_AGAIN_US = 300 * S
-_MANY_CAMERAS, _RECENT_US = 200, 2 * S
+_SAVE_RATES_US = 300 * SECOND_US
+_LOOK_BACK_US = 300 * SECOND_US, 7 * 86_400 * SECOND_US
+_LOOK_AGAIN_US = 300 * SECOND_US
+_MANY_CAMERAS, _RECENT_US = 200, 2 * SECOND_US
 """Of so many cameras, requests share the statuses until the recorders report again."""
 _log = logging.getLogger(__name__)
 
@@ -209,6 +209,10 @@ class CameraHealthMonitor:
                 _log.warning("camera %s is offline, and its footage cannot be read: %s", key, error)
                 break
             if ranges:
-                return [replace(offline, since_us=max(ranges[-1].start_us, ranges[-1].end_us - S))]
+                return [
+                    replace(
+                        offline, since_us=max(ranges[-1].start_us, ranges[-1].end_us - SECOND_US)
+                    )
+                ]
         state.without_footage[key.camera] = now_us
         return []

@@ -28,9 +28,9 @@ from kilocam.analysis.pictures import PieceSource
 from kilocam.analysis.retry import FAILED, Retry, read_footage
 from kilocam.analysis.throttled_service import ThrottledService
 from kilocam.core import CameraKey, Clock, Detection
+from kilocam.core.units import SECOND_US
 
 _log = logging.getLogger(__name__)
-_S = 1_000_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -41,11 +41,11 @@ class CanaryOptions:
     """Share of the cameras that are compared."""
     core_share: float = 0.25
     """Share of one core's time."""
-    interval_us: int = 5 * _S
+    interval_us: int = 5 * SECOND_US
     """Between two pictures of a camera with a change in the picture ..."""
-    quiet_interval_us: int = 30 * _S
+    quiet_interval_us: int = 30 * SECOND_US
     """... and without one; the detector in use runs as rarely then."""
-    max_wait_us: int = 60 * _S
+    max_wait_us: int = 60 * SECOND_US
     """A comparison that waits longer is dropped."""
     read_us: int = 600_000
     """Footage read after the start of a window."""

@@ -13,6 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from kilocam.analysis.detection.detector import THRESHOLD
+from kilocam.analysis.detection.motion.motion_detection import Cells, cosine
 from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.analysis.detection.tracking.places import neighbour_steps
 from kilocam.analysis.pictures import Picture, box_slices
@@ -39,8 +40,6 @@ _MIN_CELLS = 12
 _NOISE_LEVELS = 1.5
 _SHIFTS = sorted(((y, x) for y in (-1, 0, 1) for x in (-1, 0, 1)), key=any)
 """In cells, because a camera shakes; no shift comes first."""
-
-_Cells = NDArray[np.float32]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -152,13 +151,13 @@ class _Place:
         return cells[grid.slices]
 
     @cached_property
-    def _before(self) -> _Cells:
+    def _before(self) -> Cells:
         grid = self._pattern.grid
         cells = np.frombuffer(self._pattern.cells, np.uint8)
         return cells.reshape(grid.bottom - grid.top, -1).astype(np.float32)
 
     @cached_property
-    def _now(self) -> _Cells:
+    def _now(self) -> Cells:
         """With one more cell on each side."""
         grid = self._pattern.grid
         padded = np.pad(self._picture.grey(grid.width, grid.height), 1, mode="edge")
@@ -172,17 +171,12 @@ class _Place:
             return True
         edges = _edges(before, cells)
         shifted = (self._now[1 + y : 1 + y + rows, 1 + x : 1 + x + columns] for y, x in _SHIFTS)
-        return any(_agreement(edges, _edges(now, cells)) >= SAME_EDGES for now in shifted)
+        return any(cosine(edges, _edges(now, cells)) >= SAME_EDGES for now in shifted)
 
 
-def _edges(picture: _Cells, cells: NDArray[np.bool_]) -> _Cells:
+def _edges(picture: Cells, cells: NDArray[np.bool_]) -> Cells:
     """The steps between neighbours. Large ones are limited, so a shadow's edge counts little."""
     steps = neighbour_steps(picture, cells)
     usual = float(np.abs(steps).mean()) if steps.size else 0.0
-    limited: _Cells = np.tanh(steps / (usual + _NOISE_LEVELS))
+    limited: Cells = np.tanh(steps / (usual + _NOISE_LEVELS))
     return limited
-
-
-def _agreement(one: _Cells, other: _Cells) -> float:
-    size = float(np.sqrt(np.vdot(one, one) * np.vdot(other, other)))
-    return float(np.vdot(one, other)) / size if size else 0.0

@@ -12,7 +12,7 @@ The camera's state is passed in and returned, so any worker process can do the n
 
 import pickle
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 
 from kilocam.analysis.detection.corrections import NO_CORRECTIONS, CameraCorrections
@@ -198,7 +198,6 @@ class WindowAnalyser:
     Args:
         detector: finds the objects.
         pictures: decodes the footage.
-        stopwatch_ns: measures the stages.
         quiet_pictures: decodes it with less effort if object detection will probably not run.
         followed_pictures: decodes it with a decoder that stays open for the camera's next task.
         residuals: decodes single predicted frames; without it, each key frame is decoded.
@@ -208,7 +207,6 @@ class WindowAnalyser:
         self,
         detector: Detector,
         pictures: PictureSource,
-        stopwatch_ns: Callable[[], int] = time.process_time_ns,
         *,
         quiet_pictures: PictureSource | None = None,
         followed_pictures: PictureSource | None = None,
@@ -219,7 +217,6 @@ class WindowAnalyser:
         self._quiet_pictures = quiet_pictures or pictures
         self._followed_pictures = followed_pictures or pictures
         self._residuals = residuals
-        self._stopwatch_ns = stopwatch_ns
 
     def analyse(self, task: AnalysisTask) -> AnalysisOutcome:
         """Analyse a window.
@@ -227,7 +224,7 @@ class WindowAnalyser:
         Raises:
             FootageError: the window's key frame cannot be decoded.
         """
-        run = _Analysis(task, self._detector, self._residuals, self._stopwatch_ns)
+        run = _Analysis(task, self._detector, self._residuals)
         if task.is_follow_up:
             self._follow_up(run, task)
         elif not run.is_settled_by_residual():
@@ -317,7 +314,6 @@ class _Analysis:
         task: AnalysisTask,
         detector: Detector,
         residuals: ResidualSource,
-        stopwatch_ns: Callable[[], int],
     ) -> None:
         self._residuals = residuals
         self._task = task
@@ -341,7 +337,7 @@ class _Analysis:
         self._changed: Box | None = None
         self._grey: Grey | None = None
         self._blocks: PixelBlocks | None = None
-        self.stages = StageCounter(stopwatch_ns, progress.stages if progress else {})
+        self.stages = StageCounter(time.process_time_ns, progress.stages if progress else {})
         first = self.continued.window if self.continued else task.window
         self.tracker: Tracker = (
             # The tracker was pickled by an earlier analysis and stored by the parent process.

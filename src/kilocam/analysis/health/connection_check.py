@@ -6,13 +6,13 @@ from typing import Any, Protocol
 from kilocam.analysis.health.usual_rate import RateLimits, UsualRate
 from kilocam.core import CameraKey
 from kilocam.core.types.reported_status import OFFLINE_AFTER_US, offline_reason
+from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.reported_events import FaultLabel, FaultVerdict
 
-S = 1_000_000
-_CLOCK_US = 60 * S
+_CLOCK_US = 60 * SECOND_US
 _CLOCK_WRONG_S, _CLOCK_RIGHT_S = 10.0, 5.0
 """A sender report may have waited for seconds on its way."""
-_SETTLING_US = 10 * S
+_SETTLING_US = 10 * SECOND_US
 """The rates of a new session are those of its first burst."""
 _RATES: dict[FaultLabel, RateLimits] = {
     "low_frame_rate": RateLimits(begins=0.7, ends=0.85, minutes=2, min_usual=0.5),
@@ -81,7 +81,7 @@ class ConnectionCheck:
         if report is None or reason:
             self._seen.pop("wrong_clock", None)
             return verdicts
-        offset_s = report.clock_offset_s if onvif_offset_us is None else onvif_offset_us / S
+        offset_s = report.clock_offset_s if onvif_offset_us is None else onvif_offset_us / SECOND_US
         if offset_s is not None or now_us - report.since_us > _CLOCK_US:
             limit_s = _CLOCK_RIGHT_S if "wrong_clock" in lasting else _CLOCK_WRONG_S
             text = _clock_text(offset_s) if offset_s and abs(offset_s) > limit_s else ""

@@ -17,18 +17,18 @@ from kilocam.analysis.health.features import (
 from kilocam.analysis.health.frozen_picture import FrozenPictureCheck
 from kilocam.analysis.health.scene_view import ALIKE, SETTLED_US, SceneView, pack_view, unpack_view
 from kilocam.core import CameraKey
+from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.reported_events import FaultLabel, FaultVerdict
 
-S = 1_000_000
 MIN_INTERVAL_US = 3_500_000
 """A busy camera is analysed more often than its health needs."""
-_MAX_PAUSE_US = 120 * S
+_MAX_PAUSE_US = 120 * SECOND_US
 _BEGIN_AND_END_US: dict[FaultLabel, tuple[int, int]] = {
     "frozen": (0, 0),
-    "black": (15 * S, 10 * S),
-    "covered": (15 * S, 10 * S),
-    "moved": (40 * S, 10 * S),
-    "out_of_focus": (60 * S, 20 * S),
+    "black": (15 * SECOND_US, 10 * SECOND_US),
+    "covered": (15 * SECOND_US, 10 * SECOND_US),
+    "moved": (40 * SECOND_US, 10 * SECOND_US),
+    "out_of_focus": (60 * SECOND_US, 20 * SECOND_US),
 }
 """How long a fault must be seen before it is reported, and be gone before it ends."""
 _TEXTS: dict[FaultLabel, str] = {
@@ -47,9 +47,9 @@ _LOST_DETAIL = 0.15
 _RECOGNISED = 0.17
 """Likeness of edges. That of unrelated views is 0 with a deviation of about 0.04."""
 _BLURRED, _SHARP = 0.55, 0.75
-_ACCEPT_VIEW_US = 600 * S
+_ACCEPT_VIEW_US = 600 * SECOND_US
 """After this time, the view of a moved camera is its usual one."""
-_SAVE_VIEW_US = 600 * S
+_SAVE_VIEW_US = 600 * SECOND_US
 
 
 class PictureCheck:

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 
 from kilocam.core.types.retention_rule import FOR_EVER_US, FootageParts, RetentionRule
+from kilocam.core.units import SECOND_US
 
 ASSUMED_SHARES = {
     FootageParts.ALL: 1.0,
@@ -15,7 +16,6 @@ ASSUMED_SHARES = {
     FootageParts.NONE: 0.0,
 }
 """The size of thinned footage beside complete footage, until thinning has measured it."""
-_S = 1_000_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -48,10 +48,10 @@ def forecast_retention(
     promised_us = max(rule.promised_us for rule in rates)
     spare = capacity_bytes - size_at(longest_us)
     if spare >= 0:
-        fits_us = min(FOR_EVER_US, longest_us + round(spare / total * _S))
+        fits_us = min(FOR_EVER_US, longest_us + round(spare / total * SECOND_US))
     else:  # the oldest footage goes first, whatever its rule
-        ages = range(0, longest_us + _S, _S)
-        fits_us = max(0, bisect_right(ages, float(capacity_bytes), key=size_at) - 1) * _S
+        ages = range(0, longest_us + SECOND_US, SECOND_US)
+        fits_us = max(0, bisect_right(ages, float(capacity_bytes), key=size_at) - 1) * SECOND_US
     return RetentionForecast(
         promised_us=promised_us, fits_us=fits_us, needed_bytes=round(size_at(promised_us))
     )
@@ -63,4 +63,7 @@ def _stored_s(rule: RetentionRule, age_us: int, shares: Mapping[int, float]) -> 
         min(age_us, each) for each in (0, rule.keep_us, rule.events_us, rule.key_frames_us)
     )
     stages = ((rule.parts_at(end), end - start) for start, end in pairwise(edges))
-    return sum(shares.get(parts, ASSUMED_SHARES[parts]) * length for parts, length in stages) / _S
+    return (
+        sum(shares.get(parts, ASSUMED_SHARES[parts]) * length for parts, length in stages)
+        / SECOND_US
+    )

@@ -13,6 +13,7 @@ from contextlib import aclosing, suppress
 from dataclasses import dataclass, field
 
 from kilocam.core import RetryDelay
+from kilocam.core.background import cancel_tasks, wait_for_event
 from kilocam.events.errors import EventsNotFound
 from kilocam.events.search.event_queries import EventQueries
 from kilocam.events.types import ChangeCursor, Event
@@ -83,10 +84,7 @@ class ChangeFeed:
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        readers = [c.reader for c in self._channels.values() if c.reader is not None]
-        for reader in readers:
-            reader.cancel()
-        await asyncio.gather(*readers, return_exceptions=True)
+        await cancel_tasks([c.reader for c in self._channels.values() if c.reader is not None])
         self._channels.clear()
 
     async def latest_cursor(self, tenant: str) -> ChangeCursor:
@@ -156,9 +154,7 @@ class ChangeFeed:
                 await asyncio.sleep(even_read_s - _BURST_READS * MIN_READ_INTERVAL_S - clock())
                 # An older transaction may have hidden the change.
                 wait_s = MIN_READ_INTERVAL_S if was_notified and not news.is_set() else POLL_S
-                with suppress(TimeoutError):
-                    async with asyncio.timeout(wait_s):
-                        await notified.wait()
+                await wait_for_event(notified, wait_s)
         finally:
             notifications.cancel()
             self._channels.pop(tenant, None)

@@ -27,6 +27,16 @@ _SWEEP_EVERY_US = 6 * HOUR_US
 """A sweep reads all days: for signs that stayed longer, and for footage that came late."""
 _CAMERAS_AT_ONCE = 20
 """A long transaction would delay live events."""
+_DELETE_OF_PICTURES = (
+    "delete_captions",
+    "delete_plates",
+    "delete_faces",
+    "delete_tags",
+    "delete_dismissed",
+    "delete_embeddings",
+    "delete_picture_checks",
+    "delete_window_pictures",
+)
 
 
 class _Expiry(NamedTuple):
@@ -106,11 +116,5 @@ class EnrichmentExpiry:
                 label = SPEECH if is_sound else TEXT
                 await transaction.execute(_SQL["delete_texts"], *where, label)
                 if not is_sound:
-                    await transaction.execute(_SQL["delete_captions"], *where)
-                    await transaction.execute(_SQL["delete_plates"], *where)
-                    await transaction.execute(_SQL["delete_faces"], *where)
-                    await transaction.execute(_SQL["delete_tags"], *where)
-                    await transaction.execute(_SQL["delete_dismissed"], *where)
-                    await transaction.execute(_SQL["delete_embeddings"], *where)
-                    await transaction.execute(_SQL["delete_picture_checks"], *where)
-                    await transaction.execute(_SQL["delete_window_pictures"], *where)
+                    for query in _DELETE_OF_PICTURES:
+                        await transaction.execute(_SQL[query], *where)

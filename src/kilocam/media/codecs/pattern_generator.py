@@ -11,7 +11,7 @@ A `StillSpec` describes a quiet scene: one picture with new sensor noise each ti
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from fractions import Fraction
-from itertools import islice, pairwise
+from itertools import islice
 from pathlib import Path
 
 import numpy as np
@@ -27,10 +27,8 @@ from kilocam.media.codecs.media_file import (
 )
 
 _BITS = 24
-_BAND = 6
+BAND = 6
 """The number takes the top sixth of the picture."""
-_MARGIN = 60
-"""Minimum difference of brightness between a column's rows; black to white is 219 or more."""
 _SOUND_RATE = 48_000
 _NOISE_FIELDS = 16
 
@@ -137,8 +135,8 @@ def write_frame_number(picture: PictureArray, number: int) -> None:
         raise ConfigError(
             f"frame number {number} does not fit into {_BITS} bits; use fewer pictures"
         )
-    half = picture.shape[0] // _BAND // 2
-    edges = _edges(picture.shape[1])
+    half = picture.shape[0] // BAND // 2
+    edges = column_edges(picture.shape[1])
     for column in range(_BITS):
         white = number >> (_BITS - 1 - column) & 1
         across = slice(edges[column], edges[column + 1])
@@ -146,40 +144,16 @@ def write_frame_number(picture: PictureArray, number: int) -> None:
         picture[half : 2 * half, across] = 255 * (1 - white)
 
 
-def read_frame_number(picture: PictureArray) -> int | None:
-    """Read the number drawn by `write_frame_number`; `None` if there is none.
-
-    The picture may have been encoded and scaled, but not cropped or rotated.
-    """
-    band = picture.shape[0] / _BAND
-    top = picture[: round(band) + 1]
-    grey = top.mean(axis=2) if top.ndim == 3 else top.astype(np.float64)
-    # Use only the inner half of each cell, because encoding and scaling blur its edges.
-    upper = grey[round(band * 0.125) : max(round(band * 0.375), 1)]
-    lower = grey[round(band * 0.625) : max(round(band * 0.875), 1)]
-    edges = _edges(grey.shape[1])
-    number = 0
-    for left, right in pairwise(edges):
-        quarter = (right - left) // 4
-        across = slice(left + quarter, max(right - quarter, left + quarter + 1))
-        if not upper[:, across].size or not lower[:, across].size:
-            return None
-        difference = float(upper[:, across].mean() - lower[:, across].mean())
-        if abs(difference) < _MARGIN:
-            return None
-        number = number << 1 | (difference > 0)
-    return number
-
-
-def _edges(width: int) -> list[int]:
+def column_edges(width: int) -> list[int]:
+    """Where the columns of the number begin and end."""
     return [round(width * column / _BITS) for column in range(_BITS + 1)]
 
 
 def _check_size(width: int, height: int) -> None:
-    if width < 4 * _BITS or height < 8 * _BAND:
+    if width < 4 * _BITS or height < 8 * BAND:
         raise ConfigError(
             f"test picture of {width}x{height} is too small for its number; use "
-            f"{4 * _BITS}x{8 * _BAND} or more"
+            f"{4 * _BITS}x{8 * BAND} or more"
         )
 
 
@@ -214,7 +188,7 @@ def _draw_squares(picture: PictureArray, second: float) -> None:
     side = height // 8
     for row, (per_second, colour) in enumerate(((0.25, 250), (0.5, 20), (1.0, 180))):
         left = round(second * per_second * width) % (width - side)
-        top = height // _BAND + side // 2 + row * (height - height // _BAND - side) // 3
+        top = height // BAND + side // 2 + row * (height - height // BAND - side) // 3
         picture[top : top + side, left : left + side] = colour
 
 

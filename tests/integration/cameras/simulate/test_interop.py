@@ -9,9 +9,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 from testlib.audio_samples import Codec, film_with_sound, pitch
+from testlib.frame_numbers import read_frame_number
+from testlib.ledger_queries import find_shown_picture, picture_taken_us
 
 from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
-from kilocam.media.codecs import MediaFile, PatternSpec, pattern_media, read_frame_number
+from kilocam.media.codecs import MediaFile, PatternSpec, pattern_media
 from kilocam.media.rtsp import Credentials
 
 pytestmark = pytest.mark.asyncio
@@ -173,10 +175,12 @@ async def test_decoded_pictures_have_the_numbers_of_the_ledger(
     first = content.blocks[record.first % len(content.blocks)].picture
     assert numbers == [(first + at) % content.pictures for at in range(40)]
     for block, number in enumerate(numbers, record.first):
-        on_air = ledger.picture_at(1, record.sent_us(content, block) + 1_000)
+        on_air = find_shown_picture(ledger, 1, record.sent_us(content, block) + 1_000)
         assert on_air is not None
         assert on_air.picture == number
-        assert ledger.picture_us(1, on_air.picture, near_us=on_air.taken_us) == on_air.taken_us
+        assert (
+            picture_taken_us(ledger, 1, on_air.picture, near_us=on_air.taken_us) == on_air.taken_us
+        )
 
 
 async def test_gstreamer_plays_video_and_sound(footage: MediaFile) -> None:

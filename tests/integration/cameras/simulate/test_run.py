@@ -10,6 +10,7 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 import pytest
+from testlib.ledger_queries import expected_packets
 
 from kilocam.cameras.simulate import Ledger, SimulateError
 from kilocam.cameras.simulate.run import read_credentials
@@ -60,7 +61,7 @@ def test_simulator_plays_until_a_signal_and_writes_its_ledger(folder: Path) -> N
     ledger = Ledger.load(folder / "ledger.jsonl")
     (record,) = ledger.connections(1)
     assert record.closed_us
-    assert len(list(ledger.expected_packets(1, 0))) > 10
+    assert len(list(expected_packets(ledger, 1, 0))) > 10
     assert "secret" not in (folder / "ledger.jsonl").read_text()
     assert not (folder / "control").exists()
 

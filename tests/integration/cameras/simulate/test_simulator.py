@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import pytest
+from testlib.ledger_queries import compare_packets, expected_packets, find_sending_gaps
 
 from kilocam.cameras.simulate import (
     CameraGroup,
@@ -175,9 +176,9 @@ async def test_every_packet_of_video_sound_and_reports_is_in_the_ledger(
     async with simulated(footage) as simulator:
         taken = await take_all(simulator, 0, 400)
     ledger = simulator.ledger
-    written = list(ledger.expected_packets(0, 0, until="written"))
+    written = list(expected_packets(ledger, 0, 0, until="written"))
     assert taken.packets == written[: len(taken.packets)]
-    assert ledger.compare(0, 0, written) is None
+    assert compare_packets(ledger, 0, 0, written) is None
     channels = {frame.channel for frame in taken.frames}
     assert channels == {0, 1, 2, 3}  # both tracks, both with reports
     assert taken.packets[0][0] == 0x80
@@ -203,7 +204,7 @@ async def test_slow_client_loses_whole_blocks(
         await eventually(lambda: record.closed_us > 0)
         assert {str(skip.cause) for skip in record.skips} == {"backlog"}
         assert taken.skipped == 0  # no frame was cut
-        written = list(simulator.ledger.expected_packets(0, 0, until="written"))
+        written = list(expected_packets(simulator.ledger, 0, 0, until="written"))
         assert taken.packets == written[: len(taken.packets)]
 
 
@@ -219,7 +220,7 @@ async def test_acknowledged_packets_have_arrived_after_a_reset(
         await eventually(lambda: record.closed_us > 0)
         assert record.reason == "closed by client"
         assert record.acknowledged <= record.written
-        written = list(simulator.ledger.expected_packets(0, 0, until="written"))
+        written = list(expected_packets(simulator.ledger, 0, 0, until="written"))
         assert taken.packets == written[: len(taken.packets)]
 
 
@@ -234,7 +235,7 @@ async def test_simulator_sends_all_data_before_it_stops(footage: MediaFile) -> N
     record = simulator.ledger.connections(0)[0]
     assert record.reason == "simulator stopped"
     assert record.acknowledged == record.written
-    assert taken.packets == list(simulator.ledger.expected_packets(0, 0))
+    assert taken.packets == list(expected_packets(simulator.ledger, 0, 0))
 
 
 @pytest.mark.parametrize("basic", [False, True])
@@ -308,9 +309,11 @@ async def test_flapping_camera_returns_and_the_ledger_has_the_gap(
         first, second = simulator.ledger.connections(0)
         assert first.reason == "flap"
         assert first.tracks[0].ssrc != second.tracks[0].ssrc
-        sure = list(simulator.ledger.expected_packets(0, 0))
+        sure = list(expected_packets(simulator.ledger, 0, 0))
         assert taken.packets == sure
-        gap = simulator.ledger.missing(0, first.opened_us, second.closed_us - 200_000)[-1]
+        gap = find_sending_gaps(simulator.ledger, 0, first.opened_us, second.closed_us - 200_000)[
+            -1
+        ]
         assert gap.cause == "flap"
         assert gap.start_us <= first.closed_us <= second.opened_us < gap.end_us
 
@@ -340,7 +343,7 @@ async def test_random_faults_are_repeated(footage: MediaFile) -> None:
         assert {str(skip.cause) for skip in record.skips} == {"stall"}
         assert {added for _, added in record.jumps} == {0, 100_000_000}
         assert len(record.lost) > 5
-        written = list(simulator.ledger.expected_packets(0, 0, until="written"))
+        written = list(expected_packets(simulator.ledger, 0, 0, until="written"))
         assert taken.packets == written[: len(taken.packets)]
 
 
@@ -360,7 +363,7 @@ async def test_quirks_do_not_change_packets(footage: MediaFile) -> None:
         records = [simulator.ledger.connections(camera)[0] for camera in range(len(quirks))]
         await eventually(lambda: all(record.closed_us > 0 for record in records))
         for camera, (quirk, taken) in enumerate(zip(quirks, everything, strict=True)):
-            written = list(simulator.ledger.expected_packets(camera, 0, until="written"))
+            written = list(expected_packets(simulator.ledger, camera, 0, until="written"))
             assert taken.packets == written[: len(taken.packets)], quirk
             assert records[camera].quirks == (quirk,)
 
@@ -388,8 +391,8 @@ async def test_ledger_saved_while_playing_can_be_loaded(footage: MediaFile, tmp_
         taken = await take_all(simulator, 1, 100)
         await simulator.save(path)
     again = Ledger.load(path)
-    assert again.compare(1, 0, again.expected_packets(1, 0)) is None
-    written = list(again.expected_packets(1, 0, until="written"))
+    assert compare_packets(again, 1, 0, expected_packets(again, 1, 0)) is None
+    written = list(expected_packets(again, 1, 0, until="written"))
     assert taken.packets == written[: len(taken.packets)]
 
 

@@ -15,6 +15,7 @@ from av.video.codeccontext import VideoCodecContext
 from av.video.frame import VideoFrame
 from testlib.clock import FakeClock
 from testlib.footage import open_log
+from testlib.frame_numbers import read_frame_number
 from tests.fakes.encoded_footage import T0, Recording, encode, record
 
 from kilocam.api.view_params import ViewParams
@@ -27,7 +28,6 @@ from kilocam.media.codecs import (
     PictureFormat,
     draw_pattern,
     open_video_decoder,
-    read_frame_number,
 )
 from kilocam.media.rtsp import AccessUnitReader
 from kilocam.recording.log import Archive

@@ -5,12 +5,12 @@ from pathlib import Path
 
 import pytest
 from testlib.footage import GATE, FootageSpec
+from testlib.frame_numbers import read_frame_number
 from tests.fakes.playable_log import PlayableLog, at, store_playable_log
 from tests.integration.recording.playback.test_mp4_files import numbers_in
 from tests.integration.recording.playback.test_several_machines import record
 from tests.integration.recording.playback.test_timelapse import film_of
 
-from kilocam.media.codecs import read_frame_number
 from kilocam.recording.log import Archive
 from kilocam.recording.playback import FootageCache, FootageRange, PlaybackError, export, segmenter
 from kilocam.recording.playback.clip import clip

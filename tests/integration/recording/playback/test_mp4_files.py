@@ -8,11 +8,11 @@ import numpy as np
 import pytest
 from av.video.reformatter import VideoReformatter
 from testlib.footage import GATE, FootageSpec, Outage, Truth
+from testlib.frame_numbers import read_frame_number
 from tests.fakes.media_samples import check_decodes, probe_packets
 from tests.fakes.playable_log import PlayableLog, at, store_playable_log
 
 from kilocam.media.bitstream import split_avcc
-from kilocam.media.codecs import read_frame_number
 from kilocam.media.codecs.mp4_boxes import MOVIE_TIMESCALE
 from kilocam.recording.log import Archive, list_records, log_files
 from kilocam.recording.playback import (

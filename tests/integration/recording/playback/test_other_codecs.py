@@ -11,6 +11,7 @@ import av
 import pytest
 from testlib.clock import FakeClock
 from testlib.event_times import FakeEventTimes
+from testlib.frame_numbers import read_frame_number
 from tests.fakes.codec_footage import (
     FPS,
     TONE_HZ,
@@ -36,12 +37,7 @@ from kilocam.analysis.types import has_supported_audio
 from kilocam.cameras.simulate.packetiser import as_latm
 from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.media.bitstream import split_jpeg
-from kilocam.media.codecs import (
-    DECODED_AUDIO_RATE,
-    decode_audio_file,
-    open_media,
-    read_frame_number,
-)
+from kilocam.media.codecs import DECODED_AUDIO_RATE, decode_audio_file, open_media
 from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
 from kilocam.recording.log import Archive, RetentionPolicy, Thinner
 from kilocam.recording.log.gop_tracker import GopTracker

@@ -11,6 +11,7 @@ import av
 import pytest
 from testlib.clock import FakeClock
 from testlib.event_times import FakeEventTimes
+from testlib.frame_numbers import read_frame_number
 from tests.fakes.encoded_footage import encode
 from tests.fakes.footage_keys import record_cipher
 from tests.fakes.stored_site import DAY, CopyingMachine, S, damages, stored_footage
@@ -20,7 +21,7 @@ from kilocam.analysis.picture_reader import PictureReader
 from kilocam.core import CameraKey, CameraSession, GapCause, Piece, Span
 from kilocam.core.types.retention_rule import RetentionRule
 from kilocam.media.bitstream import split_annex_b
-from kilocam.media.codecs import UNALTERED_VIEW, PatternSpec, draw_pattern, read_frame_number
+from kilocam.media.codecs import UNALTERED_VIEW, PatternSpec, draw_pattern
 from kilocam.media.rtsp import RtpPacket, frame
 from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
 from kilocam.media.rtsp.packetize import packetize_h264

@@ -1,9 +1,9 @@
 import pytest
 from testlib.footage import GATE
+from testlib.frame_numbers import read_frame_number
 from tests.fakes.playable_log import PlayableLog, at
 
 from kilocam.core import GapCause
-from kilocam.media.codecs import read_frame_number
 from kilocam.recording.playback import NoFootage, snapshot
 
 

@@ -13,6 +13,7 @@ import pytest
 from testlib import footage as harness
 from testlib.event_times import FakeEventTimes
 from testlib.footage import GATE, T0, FootageSpec, open_log
+from testlib.frame_numbers import read_frame_number
 from tests.fakes.encoded_footage import encode, record
 from tests.fakes.playable_log import PlayableLog, store_playable_log
 from tests.integration.recording.playback.test_segment_muxer import (
@@ -23,7 +24,7 @@ from tests.integration.recording.playback.test_segment_muxer import (
 
 from kilocam.core import GapCause, Span
 from kilocam.core.types.retention_rule import RetentionRule
-from kilocam.media.codecs import PatternSpec, draw_pattern, read_frame_number
+from kilocam.media.codecs import PatternSpec, draw_pattern
 from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
 from kilocam.recording.log import (
     Archive,

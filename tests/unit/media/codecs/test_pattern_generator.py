@@ -5,6 +5,7 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from testlib.frame_numbers import read_frame_number
 
 from kilocam.core import ConfigError
 from kilocam.media.codecs.media_file import decode_pictures
@@ -14,7 +15,6 @@ from kilocam.media.codecs.pattern_generator import (
     draw_pattern,
     draw_still,
     pattern_media,
-    read_frame_number,
     still_media,
     write_frame_number,
 )

@@ -4,6 +4,7 @@ from dataclasses import replace
 import av
 import numpy as np
 import pytest
+from testlib.frame_numbers import read_frame_number
 from tests.fakes.media_samples import Footage
 
 from kilocam.media.codecs import (
@@ -13,7 +14,6 @@ from kilocam.media.codecs import (
     decode_all,
     decode_until,
     encode_jpeg,
-    read_frame_number,
 )
 
 

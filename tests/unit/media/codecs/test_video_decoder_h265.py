@@ -6,6 +6,7 @@ import av
 import numpy as np
 import pytest
 from av.video.codeccontext import VideoCodecContext
+from testlib.frame_numbers import read_frame_number
 
 from kilocam.media.bitstream import h265_nal_kind, is_h265_key, join_avcc, split_annex_b
 from kilocam.media.codecs import (
@@ -15,7 +16,6 @@ from kilocam.media.codecs import (
     Sample,
     decode_all,
     h265_format,
-    read_frame_number,
     write_frame_number,
 )
 

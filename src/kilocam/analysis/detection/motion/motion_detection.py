@@ -242,3 +242,14 @@ def _bounding_box(mask: Mask) -> Box:
     top, left = int(rows[0]), int(columns[0])
     bottom, right = int(rows[-1]) + 1, int(columns[-1]) + 1
     return (left / width, top / height, (right - left) / width, (bottom - top) / height)
+
+
+def cosine(one: Cells, other: Cells) -> float:
+    """Of the angle between the values of two pictures; 0 if one of them is all zeros."""
+    size = float(np.sqrt(np.vdot(one, one) * np.vdot(other, other)))
+    return float(np.vdot(one, other)) / size if size else 0.0
+
+
+def correlation(one: Cells, other: Cells) -> float:
+    """Of the same cells in two pictures; 0 if one of them is plain."""
+    return cosine(one - one.mean(), other - other.mean())

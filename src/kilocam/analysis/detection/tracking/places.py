@@ -21,6 +21,7 @@ from kilocam.analysis.detection.motion.motion_detection import (
     Mask,
     background_picture,
     cells_under,
+    correlation,
     share_under,
 )
 from kilocam.analysis.detection.motion.recent_motion import PictureMotion
@@ -179,11 +180,7 @@ def _steps(picture: Cells, cells: Mask) -> Cells:
 
 def _correlation(one: Cells, other: Cells) -> float:
     """Without its sign, because dark paint can be bright in infra-red light."""
-    if not one.size:
-        return 0.0
-    one, other = one - one.mean(), other - other.mean()
-    spread = float(np.sqrt(np.vdot(one, one) * np.vdot(other, other)))
-    return abs(float(np.vdot(one, other))) / spread if spread else 0.0
+    return abs(correlation(one, other)) if one.size else 0.0
 
 
 def _is_dark(cells: Cells) -> bool:

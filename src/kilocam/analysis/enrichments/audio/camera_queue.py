@@ -9,35 +9,34 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 
 from kilocam.core import CameraKey
+from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.analysis_results import AudioProgress
-
-_S = 1_000_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AudioQueueOptions:
     """Intervals and limits of audio analysis."""
 
-    interval_us: int = 2 * _S
-    quiet_interval_us: int = 6 * _S
+    interval_us: int = 2 * SECOND_US
+    quiet_interval_us: int = 6 * SECOND_US
     """Between two requests for a live range, after loud audio and after quiet audio."""
     interval_per_camera_us: int = 0
     """With many cameras the interval grows, because a turn also costs time outside the share."""
-    arrival_delay_us: int = 1 * _S
+    arrival_delay_us: int = 1 * SECOND_US
     """Newer audio may not have arrived yet."""
-    max_length_us: int = 20 * _S
+    max_length_us: int = 20 * SECOND_US
     """Length of one request; longer than speech without a pause."""
-    max_lag_us: int = 60 * _S
+    max_lag_us: int = 60 * SECOND_US
     """A live range that is further behind becomes backlog."""
-    max_lead_us: int = 10 * _S
+    max_lead_us: int = 10 * SECOND_US
     """A live range that is further ahead is replaced, because the clock was set back."""
-    retry_delay_us: int = 10 * _S
+    retry_delay_us: int = 10 * SECOND_US
     """Delay after the first failure of a request; it grows by as much with each failure."""
     max_attempts: int = 3
     """A request is skipped after this many failures."""
     max_backlog: int = 8
     """Backlog ranges of a camera. The oldest beyond this number are skipped."""
-    max_age_us: int = 3_600 * _S
+    max_age_us: int = 3_600 * SECOND_US
     """Older backlog is skipped."""
 
 

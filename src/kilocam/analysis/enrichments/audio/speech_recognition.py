@@ -7,7 +7,7 @@ the next task starts there.
 """
 
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 
 import numpy as np
@@ -84,18 +84,16 @@ class Transcriber:
     def __init__(
         self,
         choice: SpeechModelChoice,
-        stopwatch_ns: Callable[[], int] = time.process_time_ns,
     ) -> None:
         self._choice = choice
         self._recogniser: WhisperRecogniser | None = WhisperRecogniser(choice.load())
         self._used_s = time.monotonic()
-        self._stopwatch_ns = stopwatch_ns
         self._readers = Cache[CameraKey, AudioReader](_MAX_CAMERAS)
         self._last_sentences = Cache[CameraKey, Transcript](_MAX_CAMERAS)
 
     def process(self, task: AudioTask) -> AudioOutcome:
         """Transcribe the audio of a task."""
-        run = _Transcription(task, self._stopwatch_ns)
+        run = _Transcription(task)
         with run.timed("decode"):
             reader = AudioReader() if task.is_stored else self._reader(task.key)
             parts = reader(task.footage, task.from_us, task.to_us)
@@ -146,9 +144,8 @@ class Transcriber:
 class _Transcription:
     """State and measurements of one task in progress."""
 
-    def __init__(self, task: AudioTask, stopwatch_ns: Callable[[], int]) -> None:
+    def __init__(self, task: AudioTask) -> None:
         self._task = task
-        self._stopwatch_ns = stopwatch_ns
         self._floor_db = task.floor_db
         self._loud = False
         self._spent_us: dict[str, int] = {}
@@ -159,9 +156,9 @@ class _Transcription:
     @contextmanager
     def timed(self, stage: str, sound: AudioSegment | None = None) -> Iterator[None]:
         """Add the CPU time and length of audio of a stage."""
-        begun = self._stopwatch_ns()
+        begun = time.process_time_ns()
         yield
-        cost_us = (self._stopwatch_ns() - begun) // 1000
+        cost_us = (time.process_time_ns() - begun) // 1000
         self._spent_us[stage] = self._spent_us.get(stage, 0) + cost_us
         given_us = sound.end_us - sound.at_us if sound is not None else 0
         self._heard_us[stage] = self._heard_us.get(stage, 0) + given_us

@@ -1,7 +1,6 @@
 """Cuts an object out of a picture, as JPEG. Runs in a worker process."""
 
 import time
-from collections.abc import Callable
 from dataclasses import dataclass
 
 from kilocam.analysis.pictures import PictureSource, StoredPieces, picture_at
@@ -37,11 +36,8 @@ class CropOutcome:
 class ObjectCropper:
     """Crops pictures. Not thread-safe."""
 
-    def __init__(
-        self, pictures: PictureSource, stopwatch_ns: Callable[[], int] = time.process_time_ns
-    ) -> None:
+    def __init__(self, pictures: PictureSource) -> None:
         self._pictures = pictures
-        self._stopwatch_ns = stopwatch_ns
 
     def cut(self, task: CropTask) -> CropOutcome:
         """Crop the picture of a task.
@@ -49,7 +45,7 @@ class ObjectCropper:
         Raises:
             FootageError: The picture cannot be decoded.
         """
-        begun = self._stopwatch_ns()
+        begun = time.process_time_ns()
         picture = picture_at(self._pictures, task.footage, task.at_us, task.what)
         jpeg = crop_object(picture.rgb, (picture.width, picture.height), task.box).jpeg
-        return CropOutcome(jpeg=jpeg, cost_us=(self._stopwatch_ns() - begun) // 1000)
+        return CropOutcome(jpeg=jpeg, cost_us=(time.process_time_ns() - begun) // 1000)

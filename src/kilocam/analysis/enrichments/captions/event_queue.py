@@ -16,9 +16,8 @@ from kilocam.core import CameraKey
 from kilocam.core.cache import Cache
 from kilocam.core.types.geometry import iou
 from kilocam.core.types.object_classes import UNKNOWN, final_label
+from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.analysis_results import Contribution, TimedBox
-
-_S = 1_000_000
 
 _MAX_REMEMBERED = 10_000
 
@@ -27,11 +26,11 @@ _MAX_REMEMBERED = 10_000
 class CaptionQueueOptions:
     """Times and limits of the queue."""
 
-    decide_after_us: int = 15 * _S
+    decide_after_us: int = 15 * SECOND_US
     """Time from the opening of an event to the decision."""
-    interval_us: int = 60 * _S
+    interval_us: int = 60 * SECOND_US
     """Between two captions of one camera."""
-    max_wait_us: int = 600 * _S
+    max_wait_us: int = 600 * SECOND_US
     """A selected event is dropped after this time."""
     max_new_events: int = 16
     """Undecided events of a camera. Further new events are dropped."""

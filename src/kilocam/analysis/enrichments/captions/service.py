@@ -27,12 +27,12 @@ from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.core import CameraKey, CircuitBreaker
 from kilocam.core.llm import LlmError, LlmFailure, PictureQuestion
 from kilocam.core.types.object_classes import UNKNOWN
+from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.analysis_results import CaptionReservation
 from kilocam.events.kinds.stored_analysis import StoredAnalysis
 
 _log = logging.getLogger(__name__)
 
-_S = 1_000_000
 MAX_CAPTION_LENGTH = 400
 """In characters; enough for two sentences."""
 MAX_TOKENS = 160
@@ -87,9 +87,9 @@ class CaptionOptions:
     model: str
     """Name of the model, stored with each caption."""
     queue: CaptionQueueOptions = field(default_factory=CaptionQueueOptions)
-    retry_delay_us: int = 2 * _S
+    retry_delay_us: int = 2 * SECOND_US
     """Pause after a failure of the endpoint. It doubles with each consecutive failure."""
-    max_retry_delay_us: int = 300 * _S
+    max_retry_delay_us: int = 300 * SECOND_US
     """Longest pause, unless the endpoint asks for a longer one."""
     poll_interval_s: float = 1.0
     """Between two checks of the queue."""

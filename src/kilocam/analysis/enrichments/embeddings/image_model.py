@@ -90,14 +90,12 @@ class ObjectEmbedder:
         self,
         model: Model,
         pictures: PictureSource,
-        stopwatch_ns: Callable[[], int] = time.process_time_ns,
     ) -> None:
         check_embedding_model(model.manifest)
         assert model.manifest.vectors is not None
         self._vectors = model.manifest.vectors
         self.model = model.manifest.reference
         self._pictures = pictures
-        self._stopwatch_ns = stopwatch_ns
         height, width, _ = _LAYOUTS[self._vectors.layout]
         self.height, self.width = model.manifest.input[height], model.manifest.input[width]
         self._network = OnnxSession(model)
@@ -126,12 +124,12 @@ class ObjectEmbedder:
 
     def embed_region(self, decode: Callable[[], Picture], box: Box) -> EmbeddingOutcome:
         """Embed a box of a picture. Decoding counts as CPU time of the task."""
-        begun = self._stopwatch_ns()
+        begun = time.process_time_ns()
         picture = decode()
         if self._vectors.surroundings:
             box = square_around(box, picture.width, picture.height)
         vector = self.vector(crop(picture, box, self.width, self.height))
-        cost_us = (self._stopwatch_ns() - begun) // 1000
+        cost_us = (time.process_time_ns() - begun) // 1000
         return EmbeddingOutcome(vector=tuple(vector.tolist()), model=self.model, cost_us=cost_us)
 
     def vector(self, pixels: Pixels) -> Floats:

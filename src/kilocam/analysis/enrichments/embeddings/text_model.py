@@ -4,7 +4,7 @@ A joint model gives a picture and its description similar vectors, so texts can 
 """
 
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 
 import numpy as np
 import tokenizers
@@ -27,15 +27,12 @@ _WHOLE = {"tensor(int64)": np.int64, "tensor(int32)": np.int32}
 class TextEmbedder:
     """The loaded text network and its tokenizer. Not thread-safe."""
 
-    def __init__(
-        self, model: Model, stopwatch_ns: Callable[[], int] = time.process_time_ns
-    ) -> None:
+    def __init__(self, model: Model) -> None:
         check_embedding_model(model.manifest)
         vectors = model.manifest.vectors
         assert vectors is not None
         self._model = model.manifest.reference
         self._lower_case = vectors.lower_case
-        self._stopwatch_ns = stopwatch_ns
         if not vectors.text:
             raise ModelError(f"model {self._model}: it cannot embed texts; choose a joint model")
         try:
@@ -55,9 +52,9 @@ class TextEmbedder:
 
     def embed(self, task: TextEmbeddingTask) -> EmbeddingOutcome:
         """Embed a text."""
-        begun = self._stopwatch_ns()
+        begun = time.process_time_ns()
         vector = normalise(self._vector(task.text))
-        cost_us = (self._stopwatch_ns() - begun) // 1000
+        cost_us = (time.process_time_ns() - begun) // 1000
         return EmbeddingOutcome(vector=tuple(vector.tolist()), model=self._model, cost_us=cost_us)
 
     def _vector(self, text: str) -> Floats:

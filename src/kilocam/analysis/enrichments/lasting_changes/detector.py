@@ -18,6 +18,7 @@ from kilocam.analysis.detection.motion.motion_detection import (
     Grey,
     Mask,
     cells_under,
+    correlation,
     fit_light,
 )
 from kilocam.analysis.detection.motion.motion_regions import find_regions
@@ -63,13 +64,6 @@ class LastingChange:
         """Whether the place has kept its pattern, as under a lamp."""
         place = widen(self.cells)
         return correlation(self.before[place], self.after[place]) >= SAME_PATTERN
-
-
-def correlation(one: Cells, other: Cells) -> float:
-    """Of the same cells in two pictures; 0 if one of them is plain."""
-    one, other = one - one.mean(), other - other.mean()
-    size = float(np.sqrt(np.vdot(one, one) * np.vdot(other, other)))
-    return float(np.vdot(one, other)) / size if size else 0.0
 
 
 def cells_of(box: Box) -> Mask:

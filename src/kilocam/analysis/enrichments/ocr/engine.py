@@ -6,7 +6,6 @@ Uses PP-OCR through RapidOCR on one thread. One picture takes about 0.3 s of CPU
 
 import math
 import time
-from collections.abc import Callable
 
 import numpy as np
 import rapidocr
@@ -46,10 +45,8 @@ class OcrEngine:
         self,
         model: Model,
         pictures: PictureSource,
-        stopwatch_ns: Callable[[], int] = time.process_time_ns,
     ) -> None:
         self._pictures = pictures
-        self._stopwatch_ns = stopwatch_ns
         try:
             self._engine = rapidocr.RapidOCR(params=_OPTIONS)
             for name in ("rec", "det"):
@@ -67,10 +64,10 @@ class OcrEngine:
         Raises:
             FootageError: The window's first picture cannot be decoded.
         """
-        begun = self._stopwatch_ns()
+        begun = time.process_time_ns()
         picture = picture_at(self._pictures, task.footage, task.window.start_us, task.what)
         lines = self.read_lines(picture, task.region)
-        cost_us = (self._stopwatch_ns() - begun) // 1000
+        cost_us = (time.process_time_ns() - begun) // 1000
         return OcrOutcome(at_us=picture.at_us, lines=lines, cost_us=cost_us)
 
     def read_lines(self, picture: Picture, region: Box) -> tuple[TextLine, ...]:

@@ -31,15 +31,15 @@ from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.core import CameraKey
 from kilocam.core.types.geometry import WHOLE_PICTURE, Box, enclosing_box, iou
 from kilocam.core.types.plates import PLATE_LABELS
+from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.analysis_results import Contribution
 from kilocam.events.kinds.stored_analysis import ChangedWindow, StoredAnalysis
 
-_S = 1_000_000
 MAX_BACKOFF_DOUBLINGS = 6
 """Limit of the back-off after failures: the interval grows to about four minutes."""
 MAX_REQUESTS_PER_CAMERA = 4
 """Waiting requests for different regions. More drop the oldest."""
-SWITCHED_OFF_US = 15 * _S
+SWITCHED_OFF_US = 15 * SECOND_US
 """A camera whose OCR is switched off makes no request for this time."""
 _SAME_REGION = 0.5
 
@@ -48,15 +48,15 @@ _SAME_REGION = 0.5
 class OcrOptions:
     """Intervals and regions of OCR."""
 
-    interval_us: int = 4 * _S
+    interval_us: int = 4 * SECOND_US
     """Between two OCR runs of a camera whose region changed."""
-    textless_object_interval_us: int = 10 * _S
+    textless_object_interval_us: int = 10 * SECOND_US
     """The same while only objects move on which OCR has found no text."""
-    unchanged_interval_us: int = 60 * _S
+    unchanged_interval_us: int = 60 * SECOND_US
     """Between two OCR runs of a camera whose region looks the same."""
-    whole_picture_interval_us: int = 600 * _S
+    whole_picture_interval_us: int = 600 * SECOND_US
     """Between two OCR runs on the whole picture of a camera without changes."""
-    max_wait_us: int = 60 * _S
+    max_wait_us: int = 60 * SECOND_US
     """Requests expire after this time."""
     margin: float = 0.04
     """Margin around the changed region, as a fraction of the picture's sides."""

@@ -7,15 +7,16 @@ from itertools import islice
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
-from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Cells, Mask
-from kilocam.analysis.detection.motion.motion_regions import find_regions
-from kilocam.analysis.detection.motion.recent_motion import widen
-from kilocam.analysis.enrichments.lasting_changes.detector import (
-    MIN_STEP,
-    LastingChange,
-    cells_of,
+from kilocam.analysis.detection.motion.motion_detection import (
+    HEIGHT,
+    WIDTH,
+    Cells,
+    Mask,
     correlation,
 )
+from kilocam.analysis.detection.motion.motion_regions import find_regions
+from kilocam.analysis.detection.motion.recent_motion import widen
+from kilocam.analysis.enrichments.lasting_changes.detector import MIN_STEP, LastingChange, cells_of
 from kilocam.core.types.camera_rules import ParcelArea
 from kilocam.core.types.geometry import Box, contains, enclosing_box, overlaps
 

@@ -5,7 +5,7 @@ network. After a change of the texts, `python -m tools.class_vectors` writes the
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from importlib import resources
 from typing import Self
@@ -14,7 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from kilocam.core.types.object_classes import ANIMAL, VEHICLE
-from kilocam.events.kinds.analysis_results import EmbeddingOutcome, Vector
+from kilocam.events.kinds.analysis_results import EmbeddingOutcome
 
 VECTORS_FILE = "class_vectors.npz"
 SCENERY = ""
@@ -42,20 +42,6 @@ _TEXTS: Mapping[str, tuple[str, ...]] = {
     ),
 }  # fmt: skip
 CLASS_TEXTS = tuple((label, text) for label, texts in _TEXTS.items() for text in texts)
-_TEMPLATES = (
-    "{}",
-    "a photo of {}.",
-    "security camera footage of {}.",
-    "a blurry photo of {}.",
-    "night vision footage of {}.",
-)
-"""Their mean depends less on the picture's style than any one (Radford and others 2021, 3.1.4)."""
-
-
-def class_vector(text: str, embed: Callable[[str], Vector]) -> NDArray[np.float64]:
-    """The embedding of one of `CLASS_TEXTS`, of length 1."""
-    mean = np.mean([embed(template.format(text)) for template in _TEMPLATES], axis=0)
-    return np.asarray(mean / np.linalg.norm(mean), np.float64)
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,12 +9,12 @@ import asyncio
 import logging
 from collections import OrderedDict, deque
 from collections.abc import Sequence
-from contextlib import AbstractAsyncContextManager, suppress
+from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, field, replace
 from typing import Protocol
 
 from kilocam.core import Clock, KilocamError, Window
-from kilocam.core.background import in_background
+from kilocam.core.background import in_background, wait_for_event
 from kilocam.core.database import TenantDatabase
 from kilocam.events.errors import EventsNotFound
 from kilocam.events.kinds.analysis_results import EmbeddingOutcome, ObjectEmbedding, ResultRejected
@@ -109,9 +109,7 @@ class EmbeddingOrder:
 
     async def wait(self, longest_s: float) -> None:
         """Wait until the request has ended, or for a time."""
-        with suppress(TimeoutError):
-            async with asyncio.timeout(longest_s):
-                await self._request.done.wait()
+        await wait_for_event(self._request.done, longest_s)
 
 
 class OnDemandEmbeddings:

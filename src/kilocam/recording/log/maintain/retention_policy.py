@@ -11,12 +11,12 @@ from typing import Protocol
 
 from kilocam.core import CameraKey, Span
 from kilocam.core.types.retention_rule import FootageParts, RetentionRule
+from kilocam.core.units import SECOND_US
 from kilocam.recording.log.file_names import FileName
 from kilocam.recording.log.gop_tracker import MAX_GOP_US
 from kilocam.recording.types.sub_streams import camera_of, is_sub_stream
 
-_S = 1_000_000
-_FIRST_RETRY_US, _LONGEST_RETRY_US = 10 * _S, 3600 * _S
+_FIRST_RETRY_US, _LONGEST_RETRY_US = 10 * SECOND_US, 3600 * SECOND_US
 
 FileContents = Mapping[CameraKey, FootageParts]
 """The cameras of a file, and what is left of each."""
@@ -38,7 +38,7 @@ class RetentionPolicy:
 
     def rule_of(self, key: CameraKey, name: FileName) -> RetentionRule:
         """The rule for a camera's footage in a file."""
-        rule, named = self.current_rule(key), RetentionRule(keep_us=name.keep_s * _S)
+        rule, named = self.current_rule(key), RetentionRule(keep_us=name.keep_s * SECOND_US)
         if rule is None or (
             name.is_for_analysis and is_sub_stream(key) and named.keep_us < rule.keep_us
         ):
@@ -54,11 +54,11 @@ class RetentionPolicy:
 
     def earliest_due(self, name: FileName) -> int:
         """Until this time no footage in the file expires, whichever cameras it has."""
-        return name.age_from_us + min((name.keep_s * _S, *self._bounds))
+        return name.age_from_us + min((name.keep_s * SECOND_US, *self._bounds))
 
     def latest_due(self, name: FileName) -> int:
         """After this time all footage in the file has expired, so it need not be read."""
-        return name.age_from_us + max((name.keep_s * _S, *self._bounds))
+        return name.age_from_us + max((name.keep_s * SECOND_US, *self._bounds))
 
     def next_due(self, name: FileName, contents: FileContents) -> int:
         """Until this time nothing expires of `contents`."""

@@ -8,15 +8,12 @@ import pytest
 from PIL import Image, ImageDraw, ImageFilter
 from testlib.large_models import large_models_directory
 from tests.fakes.siglip import MemoisedSiglip
+from tools.class_vectors import class_vector
 
 from kilocam.analysis.enrichments.embeddings.text_model import TextEmbedder
 from kilocam.analysis.enrichments.embeddings.types import TextEmbeddingTask
 from kilocam.analysis.enrichments.strong_look.class_votes import ClassVotes, detector_opinion
-from kilocam.analysis.enrichments.strong_look.crop_classifier import (
-    CLASS_TEXTS,
-    CropClassifier,
-    class_vector,
-)
+from kilocam.analysis.enrichments.strong_look.crop_classifier import CLASS_TEXTS, CropClassifier
 from kilocam.analysis.enrichments.strong_look.engine import StrongLookEngine
 from kilocam.analysis.model_catalogue.trial import known_picture
 from kilocam.analysis.models.manifest import STRONG_MODEL, load_model
