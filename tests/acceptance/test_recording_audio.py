@@ -28,16 +28,10 @@ from kilocam.cameras.simulate import CameraGroup, Ledger
 from kilocam.core import CameraKey
 from kilocam.media.codecs import AudioDecoder, OpusFormat, aac_format
 from kilocam.recording.log import Archive
-from kilocam.recording.playback import (
-    FootageCache,
-    FootageRange,
-    clip,
-    export,
-    init_name,
-    make_init,
-)
+from kilocam.recording.playback import FootageCache, FootageRange, clip, export
 from kilocam.recording.playback.live_fragments import LiveInit, ViewerFormat, packager_for
 from kilocam.recording.playback.live_muxer import LiveMuxer
+from kilocam.recording.playback.segment_muxer import init_name, make_init
 
 CODECS: list[tuple[Codec, int, str]] = [
     ("pcmu", 8_000, "mov"),

@@ -13,7 +13,8 @@ import pytest
 from testlib.footage import FootageSpec, loop_of
 from tests.cameras.test_dialogues import CAMERAS
 
-from kilocam.cameras.ingest import TcpDialler, connect_camera
+from kilocam.cameras.ingest import TcpDialler
+from kilocam.cameras.ingest.gstreamer_source import connect_camera
 from kilocam.media.codecs import GStreamerPipelines
 from kilocam.media.rtsp import frame, packetize_h264
 

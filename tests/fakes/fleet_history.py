@@ -1,6 +1,7 @@
 """Reads the event store of the fleet."""
 
-from kilocam.fleet import Fleet, FleetEvent
+from kilocam.fleet import Fleet
+from kilocam.fleet.types import FleetEvent
 
 
 async def fleet_history(

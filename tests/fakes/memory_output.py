@@ -3,16 +3,10 @@
 from collections.abc import Callable, Sequence
 from typing import Self
 
-from kilocam.alerts.outputs import (
-    BEGINNING,
-    CursorConflict,
-    OutgoingBatch,
-    OutgoingEvent,
-    OutputCursor,
-    OutputDeadLetter,
-    OutputRefused,
-    OutputUnavailable,
-)
+from kilocam.alerts.outputs import OutgoingBatch, OutgoingEvent, OutputDeadLetter, OutputUnavailable
+from kilocam.alerts.outputs.cursors import OutputCursor
+from kilocam.alerts.outputs.errors import CursorConflict, OutputRefused
+from kilocam.alerts.outputs.interfaces import BEGINNING
 
 
 def outgoing(number: int, camera: str = "gate") -> OutgoingEvent:

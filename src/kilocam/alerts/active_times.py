@@ -2,9 +2,8 @@
 
 from datetime import tzinfo
 
-from kilocam.core import Span
+from kilocam.core import Span, merge_spans
 from kilocam.core.schedules.weekly import ActiveTimes, daily_periods
-from kilocam.core.spans import merge_spans
 
 
 def active_parts(hours: ActiveTimes, span: Span, zone: tzinfo) -> list[Span]:

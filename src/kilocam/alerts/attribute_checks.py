@@ -5,10 +5,9 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from kilocam.alerts.match import Check, Match, MatchScope
-from kilocam.core import Span
+from kilocam.core import DAY_US, HOUR_US, Span
 from kilocam.core.database import Row
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.plates.disclosure import disclose_plate, load_for_events
 from kilocam.events.visual_search.states.periods import (
     MAX_PERIOD_US,

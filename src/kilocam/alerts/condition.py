@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints
 
-from kilocam.core import ConfigError
+from kilocam.core import ConfigError, find_timezone
 from kilocam.core.schedules.weekly import ActiveTimes, WeeklySchedule
 from kilocam.core.types.active_hours import ActiveHours, ClockTime
 from kilocam.core.types.object_classes import PACKAGE, SEEN_LABELS, SOUND, TEXT, VEHICLE
@@ -17,7 +17,6 @@ from kilocam.core.types.plates import (
     KnownPlates,
     plate_key,
 )
-from kilocam.core.units import find_timezone
 from kilocam.events import Event, stored_labels
 from kilocam.events.kinds.event_attributes import (
     DELIVERED,

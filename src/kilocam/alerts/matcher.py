@@ -25,8 +25,7 @@ from kilocam.events import Event
 from kilocam.events.imported_ranges import load_event_ranges
 from kilocam.events.plates.disclosure import LoadPlates
 from kilocam.events.transactions import event_transaction
-from kilocam.fleet import CameraDetails, DocumentStore, FleetUnavailable
-from kilocam.fleet.documents import list_documents
+from kilocam.fleet import CameraDetails, DocumentStore, FleetUnavailable, list_documents
 from kilocam.fleet.plates.lists import PlateDirectory
 from kilocam.fleet.time_zone import ChosenTimeZone
 

@@ -9,9 +9,7 @@ from functools import partial
 from kilocam.alerts.checks import passes_filters
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.match import Check, Match, MatchScope
-from kilocam.core import Span
-from kilocam.core.spans import merge_spans
-from kilocam.core.units import SECOND_US
+from kilocam.core import SECOND_US, Span, merge_spans
 from kilocam.events import Event, stored_labels
 from kilocam.events.columns import load_event_queries
 from kilocam.events.rules.stays import ZoneVisits, find_stays, load_zone_visits

@@ -8,11 +8,10 @@ from typing import Any, Generic, TypeVar
 
 from kilocam.alerts.condition import CONDITION_VERSION, Condition
 from kilocam.alerts.match import Watch, Watches
-from kilocam.core import ConfigError, KilocamError
+from kilocam.core import ConfigError, KilocamError, find_timezone
 from kilocam.core.cache import Cache
 from kilocam.core.database import Transaction
 from kilocam.core.failures import TASK_FAILING, LastingFailure
-from kilocam.core.units import find_timezone
 
 _MAX_WATCHES = 100_000
 """Of all tenants."""

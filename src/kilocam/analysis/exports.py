@@ -39,7 +39,6 @@ from kilocam.core.types.object_classes import KINDS
 from kilocam.events.kinds.analysis_results import (
     Contribution,
     EmbeddingOutcome,
-    ObjectEmbedding,
     ResultDeferred,
     ResultRejected,
     ResumePoint,
@@ -80,7 +79,6 @@ __all__ = [
     "Model",
     "ModelError",
     "ModelManifest",
-    "ObjectEmbedding",
     "PieceSource",
     "PoolOptions",
     "RedactionDetector",

@@ -10,8 +10,7 @@ from itertools import islice
 
 from kilocam.analysis.errors import MAX_ERROR_LENGTH
 from kilocam.cameras.types.analysis_effort import FailingCamera
-from kilocam.core import CameraKey, Clock
-from kilocam.core.units import MINUTE_US, SECOND_US
+from kilocam.core import MINUTE_US, SECOND_US, CameraKey, Clock
 from kilocam.events.kinds.analysis_results import SkipReason
 
 MIN_FAILURES, WITHIN_US = 5, 5 * MINUTE_US

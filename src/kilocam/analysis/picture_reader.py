@@ -23,6 +23,7 @@ from kilocam.core.types.accelerators import DecoderDevices
 from kilocam.media.codecs import (
     DecodedPicture,
     DecodeError,
+    DecoderFactory,
     FootageReader,
     H264Format,
     H265Format,
@@ -33,11 +34,10 @@ from kilocam.media.codecs import (
     decode_luma,
     open_residual_decoder,
     rtp_picture_format,
+    timestamp_at,
 )
-from kilocam.media.codecs.footage_reader import timestamp_at
 from kilocam.media.codecs.grey import reduce_luma
 from kilocam.media.codecs.hwaccel import DecoderSelector, device_decoder
-from kilocam.media.codecs.video_decoder import DecoderFactory
 from kilocam.media.rtsp import AccessUnit, AccessUnitReader, UnitKind
 
 EncodedPicture: TypeAlias = tuple[Sample, PictureFormat]

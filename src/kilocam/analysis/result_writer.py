@@ -24,9 +24,8 @@ from kilocam.analysis.scheduling.types import PendingWindow, ScheduledWindow, Wi
 from kilocam.analysis.types import PIPELINE_VERSION
 from kilocam.analysis.window_spans import storing_spans, trace_skipped
 from kilocam.cameras.types.analysis_effort import Effort
-from kilocam.core import CameraKey, Clock
+from kilocam.core import CameraKey, Clock, is_partial_outage
 from kilocam.core.bus import StreamPosition
-from kilocam.core.errors import is_partial_outage
 from kilocam.events.kinds.analysis_results import (
     ResultAway,
     ResultDeferred,

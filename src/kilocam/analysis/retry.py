@@ -11,8 +11,7 @@ from typing import Final, TypeVar
 
 from kilocam.analysis.errors import FootageAwayError, FootageError
 from kilocam.analysis.pictures import PieceSource, StoredPieces
-from kilocam.core import CameraKey, KilocamError, RetryDelay
-from kilocam.core.errors import is_partial_outage
+from kilocam.core import CameraKey, KilocamError, RetryDelay, is_partial_outage
 from kilocam.events.kinds.analysis_results import ResultDeferred, ResultRejected
 
 _log = logging.getLogger(__name__)

@@ -17,16 +17,14 @@ from kilocam.analysis.streams.picture_matching import (
     find_same_scene,
     has_detail,
 )
-from kilocam.cameras.ingest import CertificatePins, ConnectFailed
-from kilocam.cameras.ingest.probe import CameraSample
+from kilocam.cameras.ingest import CameraSample, CertificatePins, ConnectFailed
 from kilocam.cameras.onvif import MediaProfile, OnvifError, connect_camera, read_profiles
 from kilocam.cameras.onvif.profiles import MIN_SUB_WIDTH
 from kilocam.cameras.setup.brands import known_brands
 from kilocam.cameras.setup.description import find_onvif_url
 from kilocam.cameras.setup.stream_finder import SEARCH_S, StreamPlayer
 from kilocam.cameras.setup.sub_stream_addresses import addresses_by_brand, addresses_by_onvif
-from kilocam.core import GapCause, KilocamError, redact_camera_url, url_scheme
-from kilocam.core.types.camera_url import REMOTE_SCHEMES
+from kilocam.core import REMOTE_SCHEMES, GapCause, KilocamError, redact_camera_url, url_scheme
 from kilocam.fleet.camera_logins import mark_login, split_login, url_host, with_login
 from kilocam.recording.playback import first_picture
 from kilocam.recording.types.sub_streams import ANALYSED_CODECS, StreamFit

@@ -4,9 +4,8 @@ import logging
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import aclosing
 
-from kilocam.core import CameraKey, GopRef, GopRefs
+from kilocam.core import CameraKey, GopRef, GopRefs, whole_partition
 from kilocam.core.bus import Bus, LeaseChange, LeaseSet, StreamBacklog, StreamPosition
-from kilocam.core.ids import whole_partition
 
 LEASE_GROUP = "analyse"
 

@@ -51,11 +51,10 @@ from kilocam.events.visual_search.picture_checks.types import (
     PictureResult,
     ReportProgress,
 )
-from kilocam.fleet import Camera, Role
+from kilocam.fleet import Camera, CameraZone, Role
 from kilocam.fleet.access.caller import Caller, role_allows
 from kilocam.fleet.access.problem import Problem, check_time_order
 from kilocam.fleet.access.rate_limit import RateLimit
-from kilocam.fleet.rules import CameraZone
 
 MAX_READS = 120
 """Reads for one question, at most."""

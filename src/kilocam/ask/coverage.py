@@ -23,7 +23,7 @@ from kilocam.ask.text_format import (
     join_words,
 )
 from kilocam.ask.types import CameraCoverage, CoverageGap
-from kilocam.core import Gap, GapCause, Span
+from kilocam.core import DAY_US, HOUR_US, Gap, GapCause, Span, merge_spans
 from kilocam.core.languages import (
     ENGLISH,
     current_language,
@@ -31,9 +31,7 @@ from kilocam.core.languages import (
     translate_count,
     translate_noun,
 )
-from kilocam.core.spans import merge_spans
 from kilocam.core.types.object_classes import PACKAGE, SOUND, SPEECH, TEXT, UNKNOWN
-from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.backfill.requests import DisabledClassSpan
 
 AUDIO_CLASSES = frozenset({"speech", "sound"})

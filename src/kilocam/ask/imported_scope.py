@@ -6,9 +6,8 @@ from dataclasses import replace
 
 from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.ask.reads.types import CameraState
-from kilocam.core import Span
+from kilocam.core import SECOND_US, Span
 from kilocam.core.names import NamedCamera
-from kilocam.core.units import SECOND_US
 from kilocam.events.search.time_parser import MONTH_PATTERN
 
 _ABOUT_THE_PRESENT = (Intent.ALERT, Intent.CAMERAS, Intent.LOOK_NOW)

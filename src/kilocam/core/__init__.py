@@ -5,10 +5,22 @@ Code that only one package needs belongs there. Start reading at `types/footage.
 
 from kilocam.core.clock import Clock, SystemClock, now_us
 from kilocam.core.confidence_interval import wilson_interval
-from kilocam.core.errors import ConfigError, KilocamError
-from kilocam.core.ids import CameraKey, check_id, make_timed_id, parse_timed_id
-from kilocam.core.retry import CircuitBreaker, RetryDelay
-from kilocam.core.spans import merge_spans
+from kilocam.core.errors import ConfigError, KilocamError, is_partial_outage, skip_partial_outage
+from kilocam.core.ids import (
+    MAX_BEFORE_ID_US,
+    PARTITIONS,
+    SUBPARTITIONS,
+    CameraKey,
+    EventSource,
+    check_id,
+    make_timed_id,
+    parse_timed_id,
+    source_of_event,
+    subpartitions_of,
+    whole_partition,
+)
+from kilocam.core.retry import CircuitBreaker, RetryDelay, backoff
+from kilocam.core.spans import merge_spans, uncovered_parts
 from kilocam.core.types.camera_url import (
     AMBIGUOUS_URL_HINT,
     LOCAL_SCHEMES,
@@ -22,6 +34,7 @@ from kilocam.core.types.camera_url import (
     url_scheme,
 )
 from kilocam.core.types.footage import (
+    MAX_PAUSE_US,
     CameraSession,
     Detection,
     Gap,
@@ -41,7 +54,14 @@ from kilocam.core.types.gstreamer_pipeline import (
     GStreamerPipeline,
 )
 from kilocam.core.units import (
+    DAY_S,
+    DAY_US,
+    HOUR_US,
+    MINUTE_US,
+    SECOND_US,
+    find_timezone,
     format_duration,
+    format_size,
     format_time,
     parse_duration,
     parse_retry_after,
@@ -51,9 +71,18 @@ from kilocam.core.units import (
 
 __all__ = [
     "AMBIGUOUS_URL_HINT",
+    "DAY_S",
+    "DAY_US",
+    "HOUR_US",
     "LOCAL_SCHEMES",
+    "MAX_BEFORE_ID_US",
+    "MAX_PAUSE_US",
+    "MINUTE_US",
+    "PARTITIONS",
     "REMOTE_SCHEMES",
+    "SECOND_US",
     "SITE_SCHEME",
+    "SUBPARTITIONS",
     "URL_PLACEHOLDER",
     "CameraKey",
     "CameraSession",
@@ -61,6 +90,7 @@ __all__ = [
     "Clock",
     "ConfigError",
     "Detection",
+    "EventSource",
     "GStreamerElement",
     "GStreamerPipeline",
     "Gap",
@@ -76,11 +106,15 @@ __all__ = [
     "SystemClock",
     "Track",
     "Window",
+    "backoff",
     "check_id",
+    "find_timezone",
     "format_duration",
+    "format_size",
     "format_time",
     "is_ambiguous_url",
     "is_loopback",
+    "is_partial_outage",
     "make_timed_id",
     "merge_spans",
     "now_us",
@@ -91,7 +125,12 @@ __all__ = [
     "parse_timed_id",
     "redact_camera_url",
     "redact_url_paths",
+    "skip_partial_outage",
+    "source_of_event",
+    "subpartitions_of",
+    "uncovered_parts",
     "url_login",
     "url_scheme",
+    "whole_partition",
     "wilson_interval",
 ]

@@ -7,10 +7,9 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from kilocam.core import CameraKey, Span, merge_spans, now_us
+from kilocam.core import DAY_US, CameraKey, Span, merge_spans, now_us
 from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.units import DAY_US
 from kilocam.events.errors import map_event_errors
 from kilocam.events.partitions import MAX_REQUESTED_DAYS, day_of, request_partitions
 from kilocam.events.transactions import event_transaction, locked_transaction

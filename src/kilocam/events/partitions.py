@@ -13,7 +13,7 @@ from contextlib import suppress
 from datetime import UTC, date, datetime, timedelta
 from functools import lru_cache, partial
 
-from kilocam.core import parse_timed_id
+from kilocam.core import DAY_US, HOUR_US, MAX_BEFORE_ID_US, MINUTE_US, SECOND_US, parse_timed_id
 from kilocam.core.database import (
     HOME,
     SYSTEM,
@@ -26,8 +26,6 @@ from kilocam.core.database import (
     delete_in_batches,
     load_fenced_tenants,
 )
-from kilocam.core.ids import MAX_BEFORE_ID_US
-from kilocam.core.units import DAY_US, HOUR_US, MINUTE_US, SECOND_US
 from kilocam.events.columns import load_event_queries
 
 _SQL = load_event_queries()

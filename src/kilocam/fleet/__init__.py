@@ -19,7 +19,14 @@ from kilocam.fleet.camera_details import (
 from kilocam.fleet.camera_logins import share_login, with_login
 from kilocam.fleet.camera_urls import check_camera_url
 from kilocam.fleet.control_operations import Assignments, FleetControl
-from kilocam.fleet.documents import Document, DocumentStore, missing_document, random_id
+from kilocam.fleet.documents import (
+    Document,
+    DocumentStore,
+    list_documents,
+    missing_document,
+    put_document,
+    random_id,
+)
 from kilocam.fleet.errors import (
     DecryptionFailed,
     FleetConflict,
@@ -36,9 +43,16 @@ from kilocam.fleet.event_sourcing import tenant_transaction
 from kilocam.fleet.fleet import Fleet, load_camera_classes, load_camera_weights
 from kilocam.fleet.keys.address_cipher import AddressCipher
 from kilocam.fleet.keys.footage_keys import FootageKeys, KeyFolder
-from kilocam.fleet.keys.keyring import Keyring, KeyUse, SecretKey
-from kilocam.fleet.rules import CameraRuleStore, load_camera_rules, load_zone_names
-from kilocam.fleet.site_cameras import FootageRequest, SiteCameras
+from kilocam.fleet.keys.keyring import Keyring, KeyUse
+from kilocam.fleet.rules import (
+    CameraRuleStore,
+    CameraZone,
+    RuleTitle,
+    load_camera_rules,
+    load_rule_titles,
+    load_zone_names,
+)
+from kilocam.fleet.site_cameras import FootageRequest, SiteCameraNames, SiteCameras
 from kilocam.fleet.tokens import TokenStore, hash_secret
 from kilocam.fleet.types import (
     DEFAULT_TENANT,
@@ -47,15 +61,11 @@ from kilocam.fleet.types import (
     Camera,
     CameraChange,
     CameraInput,
-    FleetEvent,
     ListPage,
-    NewToken,
     Principal,
     Role,
     StoredRule,
-    Tenant,
     Token,
-    Unset,
     token_subject,
 )
 
@@ -73,6 +83,7 @@ __all__ = [
     "CameraDetails",
     "CameraInput",
     "CameraRuleStore",
+    "CameraZone",
     "DecryptionFailed",
     "DisplayName",
     "Document",
@@ -81,7 +92,6 @@ __all__ = [
     "FleetConflict",
     "FleetControl",
     "FleetError",
-    "FleetEvent",
     "FleetNotFound",
     "FleetUnavailable",
     "FootageKeys",
@@ -93,28 +103,29 @@ __all__ = [
     "KeyUse",
     "Keyring",
     "ListPage",
-    "NewToken",
     "OptionalName",
     "Principal",
     "Role",
-    "SecretKey",
+    "RuleTitle",
+    "SiteCameraNames",
     "SiteCameras",
     "StoredRule",
     "Tags",
-    "Tenant",
     "Token",
     "TokenStore",
     "Unauthenticated",
-    "Unset",
     "check_camera_url",
     "hash_secret",
     "id_from_name",
+    "list_documents",
     "load_camera_classes",
     "load_camera_rules",
     "load_camera_weights",
+    "load_rule_titles",
     "load_zone_names",
     "missing_document",
     "parse_duration_field",
+    "put_document",
     "random_id",
     "read_camera_csv",
     "share_login",

@@ -12,12 +12,10 @@ from contextlib import suppress
 from dataclasses import astuple, dataclass, field
 from itertools import chain
 
-from kilocam.core import now_us
+from kilocam.core import RetryDelay, now_us, skip_partial_outage
 from kilocam.core.cache import Cache
 from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.errors import skip_partial_outage
-from kilocam.core.retry import RetryDelay
 from kilocam.fleet.camera_names import load_camera_names
 from kilocam.fleet.errors import FleetError, FleetNotFound, InvalidFleetRequest
 from kilocam.fleet.event_sourcing import tenant_transaction

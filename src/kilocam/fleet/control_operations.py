@@ -5,10 +5,9 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from kilocam.core import CameraKey
+from kilocam.core import CameraKey, is_partial_outage
 from kilocam.core.database import ControlDatabase, LastKnownRows, Row, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.errors import is_partial_outage
 from kilocam.core.settings import CameraSettings
 from kilocam.fleet.camera_rows import CameraRows
 from kilocam.fleet.erasure import TenantErasure

@@ -4,9 +4,8 @@ import re
 import unicodedata
 from decimal import Decimal
 
-from kilocam.core import ConfigError, format_duration, parse_duration
+from kilocam.core import DAY_S, ConfigError, format_duration, parse_duration
 from kilocam.core.types.retention_rule import FOR_EVER_US
-from kilocam.core.units import DAY_S
 from kilocam.fleet.errors import InvalidFleetRequest
 
 _NUMBER = r"\+?(?:\d{1,9}(?:[.,]\d{0,18})?|[.,]\d{1,18})(?:[eE][+-]?\d\d?)?"

@@ -5,7 +5,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Literal
 
-from kilocam.core import CameraKey, Clock, SystemClock, check_id
+from kilocam.core import CameraKey, Clock, SystemClock, check_id, skip_partial_outage
 from kilocam.core.database import (
     HOME,
     SYSTEM,
@@ -16,7 +16,6 @@ from kilocam.core.database import (
     load_last_known,
 )
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.errors import skip_partial_outage
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.camera_address import CameraHosts, connected_hosts
 from kilocam.fleet.camera_details import CameraDetails

@@ -9,9 +9,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import ClassVar, Generic, Self, TypeVar
 
-from kilocam.core import now_us
+from kilocam.core import MINUTE_US, now_us
 from kilocam.core.database import SYSTEM
-from kilocam.core.units import MINUTE_US
 from kilocam.fleet.documents import Document, DocumentStore
 from kilocam.fleet.errors import FleetUnavailable
 

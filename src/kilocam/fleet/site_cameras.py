@@ -11,10 +11,9 @@ from dataclasses import dataclass
 from itertools import chain, count
 from typing import Any
 
-from kilocam.core import SITE_SCHEME, CameraKey, check_id, now_us, url_scheme
+from kilocam.core import HOUR_US, SITE_SCHEME, CameraKey, check_id, now_us, url_scheme
 from kilocam.core.database import TenantDatabase
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.units import HOUR_US
 from kilocam.fleet.camera_details import CameraDetails
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest, map_fleet_errors
 from kilocam.fleet.event_sourcing import tenant_transaction

@@ -4,7 +4,7 @@ import logging
 import time
 from functools import partial
 
-from kilocam.core import check_id
+from kilocam.core import check_id, format_size
 from kilocam.core.database import SYSTEM, ControlDatabase, Row, Transaction
 from kilocam.core.database.moves.tenant_move import TenantMove
 from kilocam.core.database.moves.tenant_rows import CountRows, estimate_sizes
@@ -20,7 +20,6 @@ from kilocam.core.operations import (
     insert_operation,
 )
 from kilocam.core.operations.worker import MAX_RUNNING_ALIKE
-from kilocam.core.units import format_size
 from kilocam.fleet.errors import FleetConflict, FleetNotFound
 
 _SQL = load_queries("kilocam.fleet", "tenant_moves.sql")

@@ -3,8 +3,7 @@
 from contextlib import suppress
 from datetime import tzinfo
 
-from kilocam.core import ConfigError
-from kilocam.core.units import find_timezone
+from kilocam.core import ConfigError, find_timezone
 from kilocam.fleet.documents import Document, DocumentStore
 from kilocam.fleet.errors import FleetNotFound
 

@@ -16,12 +16,18 @@ import secrets
 from collections import defaultdict
 from dataclasses import dataclass
 
-from kilocam.core import Clock, ConfigError, RetryDelay, check_id
+from kilocam.core import (
+    DAY_US,
+    HOUR_US,
+    Clock,
+    ConfigError,
+    RetryDelay,
+    check_id,
+    skip_partial_outage,
+)
 from kilocam.core.cache import Cache
 from kilocam.core.database import SYSTEM, Row, TenantDatabase
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.errors import skip_partial_outage
-from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.fleet.errors import (
     FleetConflict,
     FleetNotFound,

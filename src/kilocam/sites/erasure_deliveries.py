@@ -11,10 +11,9 @@ from uuid import UUID
 
 from pydantic import BaseModel, Field, ValidationError
 
-from kilocam.core import KilocamError, RetryDelay, now_us
+from kilocam.core import HOUR_US, KilocamError, RetryDelay, now_us
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.api_model import Ids, Micro
-from kilocam.core.units import HOUR_US
 from kilocam.fleet.documents import Document, DocumentStore
 from kilocam.sites.central_client import CentralClient, UnknownCall
 

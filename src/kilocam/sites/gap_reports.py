@@ -13,9 +13,8 @@ from uuid import UUID, uuid5
 
 from pydantic import TypeAdapter
 
-from kilocam.core import CameraKey, now_us
+from kilocam.core import DAY_US, MINUTE_US, CameraKey, now_us
 from kilocam.core.files import write_atomic
-from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.recording.log import Archive, coverage_records
 from kilocam.sites.central_client import CentralClient
 from kilocam.sites.uplink import FootageUpload

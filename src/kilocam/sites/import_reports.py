@@ -9,9 +9,8 @@ from itertools import chain, groupby
 from pathlib import Path
 from uuid import UUID, uuid5
 
-from kilocam.core import CameraKey
+from kilocam.core import DAY_US, CameraKey
 from kilocam.core.database import TenantDatabase
-from kilocam.core.units import DAY_US
 from kilocam.events.imported_ranges import ImportedRange, ImportedRanges
 from kilocam.events.store.site_events import imported_window_counts
 from kilocam.recording.log import Archive, coverage_records

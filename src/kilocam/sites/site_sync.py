@@ -10,13 +10,12 @@ from pathlib import Path
 from uuid import UUID, uuid4, uuid5
 
 from kilocam.alerts.outputs.errors import OutputRefused, RemoteDiskFull
-from kilocam.core import KilocamError, RetryDelay, now_us
+from kilocam.core import HOUR_US, MINUTE_US, KilocamError, RetryDelay, now_us
 from kilocam.core.data_dir import DataDir
 from kilocam.core.database import TenantDatabase
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import EdgeSettings, Settings
 from kilocam.core.types.reported_status import IMPORTED_REASON, CameraStatusSource
-from kilocam.core.units import HOUR_US, MINUTE_US
 from kilocam.events import (
     hourly_window_counts,
 )

@@ -18,8 +18,7 @@ from websockets.exceptions import InvalidStatus, ProxyError, WebSocketException
 from websockets.typing import Subprotocol
 
 from kilocam.alerts.outputs.errors import OutputUnavailable
-from kilocam.core import RetryDelay
-from kilocam.core.retry import backoff
+from kilocam.core import RetryDelay, backoff
 from kilocam.core.settings import EdgeSettings
 from kilocam.sites.bandwidth import BandwidthLimiter
 from kilocam.sites.central_route import CentralRoute

@@ -4,12 +4,13 @@ from collections.abc import Sequence
 
 from tests.acceptance.page.shared_system import RunningServer
 
-from kilocam.analysis import Contribution, ObjectEmbedding, TimedBox, WindowResult, event_id
+from kilocam.analysis import Contribution, TimedBox, WindowResult, event_id
 from kilocam.core import CameraKey, Window
 from kilocam.core.bus import StreamPosition
 from kilocam.core.database import TenantDatabase
 from kilocam.core.types.geometry import Box
 from kilocam.events import SimilarityIndex, WindowWriter
+from kilocam.events.kinds.analysis_results import ObjectEmbedding
 
 
 def store_route(

@@ -20,19 +20,14 @@ from tests.acceptance.page.screen import (
 from tests.acceptance.page.shared_system import RunningSystem, see
 from tests.fakes.image_files import encode_picture
 
-from kilocam.analysis import (
-    EMBEDDING_MODEL,
-    ObjectEmbedding,
-    event_id,
-    load_model,
-    models_directory,
-)
+from kilocam.analysis import EMBEDDING_MODEL, event_id, load_model, models_directory
 from kilocam.analysis.enrichments.embeddings.image_model import UploadedImageEmbedder
 from kilocam.analysis.enrichments.embeddings.types import ImageEmbeddingTask
 from kilocam.analysis.pictures import box_slices
 from kilocam.core import Window, format_time
 from kilocam.core.database import TenantDatabase
 from kilocam.events import SimilarityIndex
+from kilocam.events.kinds.analysis_results import ObjectEmbedding
 
 DROP = """([type, data]) => {
     const bytes = Uint8Array.from(atob(data), each => each.charCodeAt(0));

@@ -36,7 +36,7 @@ from websockets.exceptions import ConnectionClosed
 
 from kilocam import events
 from kilocam.alerts.saved_searches import SavedSearchStore
-from kilocam.analysis import ObjectEmbedding, SkipReason, StageCount, TimedBox
+from kilocam.analysis import SkipReason, StageCount, TimedBox
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator
@@ -61,6 +61,7 @@ from kilocam.events import (
     SimilarityIndex,
     WindowWriter,
 )
+from kilocam.events.kinds.analysis_results import ObjectEmbedding
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import CameraInput, Fleet, Keyring, Principal, Role
 from kilocam.fleet.access.rate_limit import RateLimit

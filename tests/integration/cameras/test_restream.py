@@ -30,7 +30,7 @@ from kilocam.core.types.reported_status import ReportedCameraStatus
 from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.fleet import SYSTEM, AuditLog, CameraInput, Fleet, Keyring, Role, SiteCameras
 from kilocam.media.rtsp import RtpPacket, build_rtp, parse_rtp
-from kilocam.recording.footage_server import FootageServerError
+from kilocam.recording.footage_server.errors import FootageServerError
 from kilocam.recording.log import Archive, LogOptions, LogWriter
 from kilocam.recording.types.sub_streams import sub_stream_key
 from kilocam.run.roles.restream import load_tls_context

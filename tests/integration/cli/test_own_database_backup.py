@@ -22,13 +22,13 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.database import (
     ADMIN,
     ControlDatabase,
-    DatabaseAccessDenied,
     DatabaseUnavailable,
     SchemaLocation,
     TenantDatabase,
     bootstrap,
     socket_url,
 )
+from kilocam.core.database.errors import DatabaseAccessDenied
 from kilocam.core.settings import load_settings
 from kilocam.fleet import CameraInput, Fleet
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation

@@ -12,12 +12,11 @@ from kilocam.alerts.checks import is_parked
 from kilocam.alerts.condition import ALL_HOURS, Condition
 from kilocam.alerts.match import Match
 from kilocam.alerts.past import PastMatcher
-from kilocam.core import KilocamError, Span
+from kilocam.core import SECOND_US, KilocamError, Span
 from kilocam.core.database import TenantDatabase
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.core.types.plates import PLATE_LABELS
-from kilocam.core.units import SECOND_US
 from kilocam.events import BackfillRequestStore, Event, stored_labels
 from kilocam.events.kinds.event_attributes import FACE_KNOWN, FACE_STRANGER, STATE
 from kilocam.events.rules.stays import ZoneVisits, find_stays

@@ -6,11 +6,9 @@ from datetime import tzinfo
 
 from kilocam.alerts.active_times import active_parts
 from kilocam.alerts.condition import Condition
-from kilocam.core import Span
+from kilocam.core import DAY_US, SECOND_US, Span, merge_spans
 from kilocam.core.schedules.weekly import daily_periods
-from kilocam.core.spans import merge_spans
 from kilocam.core.types.active_hours import ActiveHours
-from kilocam.core.units import DAY_US, SECOND_US
 
 
 @dataclass(frozen=True, slots=True)

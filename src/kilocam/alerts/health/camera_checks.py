@@ -9,7 +9,7 @@ from functools import partial
 from kilocam.alerts.health.checks import STARTING_US, HealthCheck
 from kilocam.alerts.notifications.problems.findings import OFF, UNCHECKED, Audience, HealthFinding
 from kilocam.cameras.types.analysis_effort import Effort, EffortCause, EffortReports
-from kilocam.core import CameraKey, Clock, KilocamError
+from kilocam.core import MINUTE_US, SECOND_US, CameraKey, Clock, KilocamError
 from kilocam.core.cache import Cache, SharedResults
 from kilocam.core.types.footage import NOT_STORED, GapCause
 from kilocam.core.types.reported_status import (
@@ -19,7 +19,6 @@ from kilocam.core.types.reported_status import (
     ReportedCameraStatus,
     offline_reason,
 )
-from kilocam.core.units import MINUTE_US, SECOND_US
 from kilocam.events import CameraWindowCounts, EventQueries
 from kilocam.fleet import Fleet, FleetUnavailable
 from kilocam.fleet.access.caller import Caller

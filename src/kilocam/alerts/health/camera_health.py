@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, replace
 from typing import cast
 
 from kilocam.analysis.health.connection_check import ConnectionCheck
-from kilocam.core import CameraKey, Clock, KilocamError, RetryDelay, SystemClock
+from kilocam.core import SECOND_US, CameraKey, Clock, KilocamError, RetryDelay, SystemClock
 from kilocam.core.cache import Cache
 from kilocam.core.database import TenantDatabase
 from kilocam.core.types.reported_status import (
@@ -21,7 +21,6 @@ from kilocam.core.types.reported_status import (
     ReportedCameraStatus,
     offline_reason,
 )
-from kilocam.core.units import SECOND_US
 from kilocam.events import CameraFaultStore
 from kilocam.events.kinds.reported_events import FaultLabel, FaultVerdict
 from kilocam.fleet.watched_cameras import load_watched_cameras

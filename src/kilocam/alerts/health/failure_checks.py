@@ -8,10 +8,9 @@ from kilocam.alerts.notifications.problems.findings import (
     Audience,
     HealthFinding,
 )
-from kilocam.core import Clock
+from kilocam.core import SECOND_US, Clock
 from kilocam.core.cache import SharedResults
 from kilocam.core.failures import FailureReport
-from kilocam.core.units import SECOND_US
 from kilocam.fleet.machines import MachineError
 from kilocam.fleet.machines.admin import MachineAdmin
 

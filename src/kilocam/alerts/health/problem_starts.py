@@ -7,8 +7,7 @@ from kilocam.alerts.notifications.problems.findings import (
     UNCHECKED,
     HealthFinding,
 )
-from kilocam.core import Clock
-from kilocam.core.units import MINUTE_US
+from kilocam.core import MINUTE_US, Clock
 from kilocam.fleet import Document, DocumentStore
 
 _SETTLING_US = 15 * MINUTE_US

@@ -22,9 +22,8 @@ from kilocam.alerts.notifications.problems.findings import (
     HealthReport,
 )
 from kilocam.alerts.notifications.problems.published import PublishedProblems
-from kilocam.core import Clock, KilocamError, RetryDelay
+from kilocam.core import SECOND_US, Clock, KilocamError, RetryDelay
 from kilocam.core.cache import SharedResults
-from kilocam.core.units import SECOND_US
 from kilocam.fleet import SYSTEM, Fleet
 from kilocam.fleet.access.caller import Caller
 

@@ -20,10 +20,8 @@ from kilocam.alerts.notifications.service import MAX_AGE_US, NotificationService
 from kilocam.alerts.notifications.stored_rules import RuleWatch
 from kilocam.alerts.recognised_targets import is_known_name, names_plates
 from kilocam.alerts.watch_cache import report_failed_check
-from kilocam.core import Span, format_time
+from kilocam.core import DAY_US, MINUTE_US, SECOND_US, Span, backoff, format_time
 from kilocam.core.background import cancel_tasks
-from kilocam.core.retry import backoff
-from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US
 from kilocam.fleet import Principal
 from kilocam.fleet.access.caller import Caller
 

@@ -17,11 +17,10 @@ from kilocam.core.languages import translate
 from kilocam.core.types.object_classes import PACKAGE, UNKNOWN
 from kilocam.events import InvalidEventRequest, stored_labels
 from kilocam.events.kinds.model_states import VISION_MODEL
-from kilocam.fleet import InvalidField, Principal, Role
+from kilocam.fleet import CameraZone, InvalidField, Principal, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.plates.lists import PlateList
-from kilocam.fleet.rules import CameraZone
 
 _NOTHING = Condition()
 Obstacle = Literal["no_camera", "no_zone", "other_objects", "no_search"]

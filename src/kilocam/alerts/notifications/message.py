@@ -6,8 +6,7 @@ from datetime import datetime, tzinfo
 from kilocam.alerts.notifications.details import describe_detail, describe_recognised
 from kilocam.alerts.notifications.inbox import Notification
 from kilocam.alerts.notifications.problems.names import problem_of
-from kilocam.core import format_time
-from kilocam.core.ids import EventSource, source_of_event
+from kilocam.core import EventSource, format_time, source_of_event
 from kilocam.core.languages import capitalise, translatable, translate, translate_noun, use_language
 from kilocam.core.problem_kinds import PROBLEM_KINDS, describe_problem
 from kilocam.core.types.object_classes import UNKNOWN

@@ -22,11 +22,17 @@ from kilocam.alerts.notifications.problems.names import problem_of
 from kilocam.alerts.notifications.rules import NotificationRule, PresetTurn
 from kilocam.alerts.outputs.errors import OutputError
 from kilocam.alerts.outputs.webhook import open_client, post_json, webhook_host
-from kilocam.core import KilocamError, format_time, now_us, parse_timed_id
-from kilocam.core.ids import EventSource, source_of_event
+from kilocam.core import (
+    SECOND_US,
+    EventSource,
+    KilocamError,
+    format_time,
+    now_us,
+    parse_timed_id,
+    source_of_event,
+)
 from kilocam.core.network.network_rule import AddressClosed
 from kilocam.core.network.outgoing import create_client_context
-from kilocam.core.units import SECOND_US
 from kilocam.events import Event
 from kilocam.events.public_event import event_out
 from kilocam.fleet import (

@@ -30,9 +30,8 @@ from kilocam.alerts.visibility import visible_searches
 from kilocam.core import now_us
 from kilocam.core.languages import ENGLISH, use_language
 from kilocam.core.types.api_model import ApiModel, ChosenId, Language, Moment
-from kilocam.fleet import InvalidField, Principal, Role, missing_document
+from kilocam.fleet import CameraZone, InvalidField, Principal, Role, missing_document
 from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.rules import CameraZone
 
 
 class OneNotificationRule(ApiModel):

@@ -9,13 +9,12 @@ from pydantic import BaseModel, ConfigDict, Field
 from kilocam.alerts.condition import CONDITION_VERSION, Condition, check_condition
 from kilocam.alerts.match import Match
 from kilocam.alerts.types import Alert
-from kilocam.core import now_us
+from kilocam.core import MINUTE_US, now_us
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.problem_kinds import PROBLEM_KINDS
 from kilocam.core.types.api_model import ApiModel, Ids
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.object_classes import KINDS, SPEECH, TEXT, UNKNOWN, kind_of_label
-from kilocam.core.units import MINUTE_US
 from kilocam.events import Event
 from kilocam.events.kinds.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBUTES
 from kilocam.events.kinds.reported_events import FAULT_LABELS, FaultLabel

@@ -16,13 +16,12 @@ from kilocam.alerts.notifications.message import NotificationMessage, compose_me
 from kilocam.alerts.notifications.rules import NotificationRule, delivery_failure
 from kilocam.alerts.notifications.web_push import GONE, PushDevice, PushSender
 from kilocam.alerts.saved_searches import SavedSearchStore
-from kilocam.core import KilocamError, now_us
+from kilocam.core import KilocamError, backoff, now_us
 from kilocam.core.background import cancel_tasks
 from kilocam.core.database import TenantDatabase
 from kilocam.core.failures import TASK_FAILING
 from kilocam.core.languages import use_language
 from kilocam.core.network.network_rule import AddressClosed
-from kilocam.core.retry import backoff
 from kilocam.core.types.object_classes import PACKAGE, SEEN_LABELS, SOUND
 from kilocam.events import Event, stored_labels
 from kilocam.events.kinds.event_attributes import STATE

@@ -27,12 +27,10 @@ from kilocam.alerts.notifications.stored_rules import RuleCursor, RuleWatch, Sto
 from kilocam.alerts.past import PastMatcher
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import Alert
-from kilocam.core import Clock, SystemClock
+from kilocam.core import HOUR_US, Clock, RetryDelay, SystemClock
 from kilocam.core.background import wait_for_event
 from kilocam.core.database.exclusive_work import ExclusiveLock
 from kilocam.core.languages import ENGLISH
-from kilocam.core.retry import RetryDelay
-from kilocam.core.units import HOUR_US
 from kilocam.events import ChangeCursor, ChangeFeed, Event, EventQueries
 from kilocam.fleet import (
     DocumentStore,

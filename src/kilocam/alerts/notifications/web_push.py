@@ -23,10 +23,9 @@ from cryptography.hazmat.primitives.serialization import (
 from pydantic import Field
 
 from kilocam.alerts.notifications.message import NotificationMessage
-from kilocam.core import Clock, SystemClock, parse_retry_after
+from kilocam.core import Clock, SystemClock, is_loopback, parse_retry_after
 from kilocam.core.cache import Cache
 from kilocam.core.settings import PushSettings
-from kilocam.core.types.camera_url import is_loopback
 from kilocam.fleet import Document, InvalidField, Keyring, KeyUse
 
 GONE = "the device refuses push messages: turn them on there again"

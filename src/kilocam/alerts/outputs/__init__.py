@@ -9,7 +9,6 @@ each loads a client library.
 """
 
 from kilocam.alerts.outputs.cursors import (
-    OutputCursor,
     OutputCursorStore,
     OutputDeadLetter,
     OutputState,
@@ -18,16 +17,8 @@ from kilocam.alerts.outputs.cursors import (
     cursor_name,
 )
 from kilocam.alerts.outputs.delivery import Delivery
-from kilocam.alerts.outputs.errors import (
-    CursorConflict,
-    OutputError,
-    OutputNotFound,
-    OutputRefused,
-    OutputStatusUnavailable,
-    OutputUnavailable,
-)
+from kilocam.alerts.outputs.errors import OutputNotFound, OutputStatusUnavailable, OutputUnavailable
 from kilocam.alerts.outputs.interfaces import (
-    BEGINNING,
     SCHEMA,
     VERSION,
     ChangeSource,
@@ -39,21 +30,16 @@ from kilocam.alerts.outputs.output_config import check_outputs, create_output
 from kilocam.alerts.outputs.state_writer import OutputStateWriter
 
 __all__ = [
-    "BEGINNING",
     "SCHEMA",
     "VERSION",
     "ChangeSource",
-    "CursorConflict",
     "Delivery",
     "OutgoingBatch",
     "OutgoingEvent",
     "Output",
-    "OutputCursor",
     "OutputCursorStore",
     "OutputDeadLetter",
-    "OutputError",
     "OutputNotFound",
-    "OutputRefused",
     "OutputState",
     "OutputStateWriter",
     "OutputStatus",

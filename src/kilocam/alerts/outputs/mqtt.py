@@ -32,10 +32,9 @@ from kilocam.alerts.outputs.home_assistant.interfaces import Home
 from kilocam.alerts.outputs.interfaces import OpenAddress, OutgoingEvent
 from kilocam.alerts.outputs.mqtt_connection import ConnectionLost, MqttConnection
 from kilocam.alerts.outputs.mqtt_limits import BrokerSizeLimit, IncomingLimit
-from kilocam.core import Clock
+from kilocam.core import HOUR_US, Clock
 from kilocam.core.failures import LastingFailure
 from kilocam.core.settings import StreamSettings
-from kilocam.core.units import HOUR_US
 
 ACKNOWLEDGED_S = 20.0
 _REMOVAL_S = 120.0

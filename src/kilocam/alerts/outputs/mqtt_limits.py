@@ -1,7 +1,6 @@
 """What an MQTT broker may send, and which sizes it takes. Does no I/O."""
 
-from kilocam.core import Clock
-from kilocam.core.units import HOUR_US, MINUTE_US
+from kilocam.core import HOUR_US, MINUTE_US, Clock
 
 MAX_PACKET_BYTES = 1_000_000
 MAX_BYTES_PER_MINUTE = 64_000_000

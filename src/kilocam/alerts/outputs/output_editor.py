@@ -18,17 +18,15 @@ from kilocam.alerts.outputs import (
 )
 from kilocam.alerts.outputs.output_config import RESTRICTABLE_KINDS
 from kilocam.alerts.outputs.stored_outputs import StoredOutput, parquet_folder, shown_target
-from kilocam.core import ConfigError, format_duration, format_time
+from kilocam.core import DAY_US, SECOND_US, ConfigError, format_duration, format_time
 from kilocam.core.data_dir import DataDir
 from kilocam.core.network.network_rule import AddressClosed
 from kilocam.core.settings import StreamSettings
 from kilocam.core.settings.outputs import SaslMechanism
 from kilocam.core.types.api_model import ApiModel
-from kilocam.core.units import DAY_US, SECOND_US
-from kilocam.fleet import AddressCipher, Fleet, InvalidField, parse_duration_field
+from kilocam.fleet import AddressCipher, DecryptionFailed, Fleet, InvalidField, parse_duration_field
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.tenant_reach import NetworkGuard
-from kilocam.fleet.errors import DecryptionFailed
 
 _Kind = Literal["webhook", "mqtt", "kafka", "parquet"]
 _Classes = Annotated[

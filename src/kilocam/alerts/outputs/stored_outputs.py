@@ -11,8 +11,7 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.database import ControlDatabase
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.settings import StreamSettings
-from kilocam.fleet import AddressCipher
-from kilocam.fleet.documents import Document, random_id
+from kilocam.fleet import AddressCipher, Document, random_id
 
 _SQL = load_queries("kilocam.alerts.outputs")
 CURSOR_MARK = "~"

@@ -32,13 +32,12 @@ from kilocam.alerts.outputs.stored_outputs import (
 )
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
-from kilocam.core import Clock, RetryDelay
+from kilocam.core import DAY_US, Clock, RetryDelay
 from kilocam.core.background import in_background
 from kilocam.core.data_dir import DataDir
 from kilocam.core.database import ControlDatabase, TenantDatabase
 from kilocam.core.operations import OperationFailed, OperationKind, OperationStore, OperationWorker
 from kilocam.core.settings import Settings, StreamSettings
-from kilocam.core.units import DAY_US
 from kilocam.events import EventQueries
 from kilocam.fleet import AddressCipher, AuditLog, Fleet, Keyring
 from kilocam.fleet.people.directory import PeopleDirectory

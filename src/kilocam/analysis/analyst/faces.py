@@ -21,11 +21,9 @@ from kilocam.events.backfill.skipped_windows import read_objects
 from kilocam.events.kinds.analysis_results import Contribution
 from kilocam.events.kinds.faces import FACE_MODEL
 from kilocam.events.store.faces import EventFaceStore
-from kilocam.fleet import DocumentStore, Keyring
-from kilocam.fleet.errors import DecryptionFailed
+from kilocam.fleet import CameraRuleStore, DecryptionFailed, DocumentStore, Keyring
 from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.people.store import PeopleStore
-from kilocam.fleet.rules import CameraRuleStore
 
 _MAX_TENANTS = 256
 

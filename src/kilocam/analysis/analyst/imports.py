@@ -21,12 +21,11 @@ from kilocam.analysis.errors import WorkerError, WorkerStartError
 from kilocam.analysis.imports.joined_parts import REACH_US, join_events, match_events
 from kilocam.analysis.imports.types import ImportOutcome, ImportPart, ImportTask, plan_parts
 from kilocam.analysis.workers.worker_pool import WorkerPool
-from kilocam.core import CameraKey, Span, format_time, merge_spans, now_us
+from kilocam.core import CameraKey, Span, format_time, merge_spans, now_us, uncovered_parts
 from kilocam.core.background import cancel_tasks
 from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.operations import Finished, NextStep, OperationRun, OperationStore
 from kilocam.core.operations.types import Values
-from kilocam.core.spans import uncovered_parts
 from kilocam.events import OBJECT_LABELS, DisabledClassLog, enabled_labels
 from kilocam.events.backfill.import_orders import ImportAnalysisOrders
 from kilocam.events.backfill.skipped_windows import (

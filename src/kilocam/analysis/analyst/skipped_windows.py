@@ -15,11 +15,10 @@ from kilocam.analysis.backfill.skipped_windows import LateAnalysis
 from kilocam.analysis.detection.pipeline import WindowFindings
 from kilocam.analysis.detection.tracking.tracked_object import LOST_STILL_US
 from kilocam.analysis.throttled_service import throttle
-from kilocam.core import CameraKey, GapCause, Span, Window
+from kilocam.core import HOUR_US, CameraKey, GapCause, Span, Window
 from kilocam.core.bus import StreamPosition
 from kilocam.core.database import NoPartition, Row, TenantDatabase
 from kilocam.core.operations import Finished, NextStep, OperationRefused, OperationRun
-from kilocam.core.units import HOUR_US
 from kilocam.events import OBJECT_LABELS, DisabledClassLog, enabled_labels
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.backfill.missing_windows import MAX_WAIT_US

@@ -15,7 +15,7 @@ from kilocam.analysis.enrichments.states.engine import BoxView, BoxViewTask
 from kilocam.analysis.enrichments.states.footage_scan import FootageScan
 from kilocam.analysis.enrichments.states.service import MISSING_MODEL, StateService, find_problem
 from kilocam.analysis.throttled_service import throttle
-from kilocam.core import CameraKey, Span
+from kilocam.core import HOUR_US, CameraKey, Span, uncovered_parts
 from kilocam.core.cache import Cache
 from kilocam.core.database import NoPartition, TenantDatabase, Transaction
 from kilocam.core.operations import (
@@ -25,9 +25,7 @@ from kilocam.core.operations import (
     OperationRefused,
     OperationRun,
 )
-from kilocam.core.spans import uncovered_parts
 from kilocam.core.types.camera_rules import touches_mask
-from kilocam.core.units import HOUR_US
 from kilocam.events.kinds.state_boxes import STALE_US, StateBox
 from kilocam.events.partitions import day_of, request_partitions
 from kilocam.events.state_boxes.store import StateBoxStore

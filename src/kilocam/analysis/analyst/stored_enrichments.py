@@ -24,10 +24,9 @@ from kilocam.analysis.enrichments.replay import Replay, ReplayState
 from kilocam.analysis.enrichments.runner import EnrichmentRunner
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.types import has_supported_audio
-from kilocam.core import CameraKey, Span, merge_spans
+from kilocam.core import MINUTE_US, CameraKey, Span, merge_spans
 from kilocam.core.background import cancel_tasks
 from kilocam.core.database import TenantDatabase
-from kilocam.core.units import MINUTE_US
 from kilocam.events.backfill.skipped_windows import read_objects
 from kilocam.events.kinds.stored_analysis import StoredAnalysis
 from kilocam.events.store.past_enrichments import PastEnrichmentStore

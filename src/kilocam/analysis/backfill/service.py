@@ -17,8 +17,15 @@ from kilocam.analysis.errors import FootageAwayError, FootageError, ModelError, 
 from kilocam.analysis.interfaces import TaskWorkers
 from kilocam.analysis.retry import FAILED, Retry
 from kilocam.analysis.throttled_service import ThrottledService, throttle
-from kilocam.core import CameraKey, Clock, SystemClock, Window
-from kilocam.core.ids import PARTITIONS, SUBPARTITIONS, whole_partition
+from kilocam.core import (
+    PARTITIONS,
+    SUBPARTITIONS,
+    CameraKey,
+    Clock,
+    SystemClock,
+    Window,
+    whole_partition,
+)
 from kilocam.events.kinds.analysis_results import (
     BackfillRange,
     BackfillResult,

@@ -27,8 +27,7 @@ from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.analysis.pictures import PieceSource
 from kilocam.analysis.retry import FAILED, Retry, read_footage
 from kilocam.analysis.throttled_service import ThrottledService
-from kilocam.core import CameraKey, Clock, Detection
-from kilocam.core.units import SECOND_US
+from kilocam.core import SECOND_US, CameraKey, Clock, Detection
 
 _log = logging.getLogger(__name__)
 

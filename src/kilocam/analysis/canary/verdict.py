@@ -16,10 +16,9 @@ from blake3 import blake3
 
 from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.tracking.tracked_object import CONFIDENT_SCORE
-from kilocam.core import CameraKey, Detection, wilson_interval
+from kilocam.core import DAY_US, CameraKey, Detection, wilson_interval
 from kilocam.core.types.geometry import iou
 from kilocam.core.types.object_classes import KIND_OF
-from kilocam.core.units import DAY_US
 
 MIN_OVERLAP = 0.5
 """Boxes of one kind, from two models or two pictures, show the same object if they overlap more."""

@@ -20,9 +20,8 @@ from kilocam.analysis.errors import (
     WorkerStartError,
     format_error,
 )
-from kilocam.core import CameraKey, Clock
+from kilocam.core import CameraKey, Clock, whole_partition
 from kilocam.core.failures import TASK_FAILING, LastingFailure, task_failure
-from kilocam.core.ids import whole_partition
 from kilocam.core.machine.limits import CoreShares
 from kilocam.events.kinds.analysis_results import ResultDeferred, ResultRejected
 from kilocam.events.kinds.stored_analysis import MAX_AGE_US, StoredAnalysis

@@ -17,8 +17,7 @@ from kilocam.analysis.enrichments.declaration import DatabaseAway, EnrichmentSer
 from kilocam.analysis.enrichments.enrichment_loop import EnrichmentLoop, failure_of
 from kilocam.analysis.enrichments.work_queue import CameraRequest
 from kilocam.analysis.errors import FootageAwayError, FootageError, format_error
-from kilocam.core import Clock, KilocamError
-from kilocam.core.units import SECOND_US
+from kilocam.core import SECOND_US, Clock, KilocamError
 from kilocam.events.kinds.stored_analysis import StoredAnalysis, StoredEvent
 
 _log = logging.getLogger(__name__)

@@ -15,9 +15,8 @@ from kilocam.analysis.enrichments.declaration import Enrichment
 from kilocam.analysis.enrichments.enrichment_loop import EnrichmentLoop
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.retry import Retry
-from kilocam.core import CameraKey, Clock, Window
+from kilocam.core import SECOND_US, CameraKey, Clock, Window
 from kilocam.core.machine.limits import CoreShares
-from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.analysis_results import Contribution
 from kilocam.events.kinds.stored_analysis import MAX_AGE_US, StoredAnalysis
 

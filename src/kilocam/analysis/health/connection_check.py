@@ -4,9 +4,8 @@ from collections.abc import Collection, Mapping
 from typing import Any, Protocol
 
 from kilocam.analysis.health.usual_rate import RateLimits, UsualRate
-from kilocam.core import CameraKey
+from kilocam.core import SECOND_US, CameraKey
 from kilocam.core.types.reported_status import OFFLINE_AFTER_US, offline_reason
-from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.reported_events import FaultLabel, FaultVerdict
 
 _CLOCK_US = 60 * SECOND_US

@@ -16,8 +16,7 @@ from kilocam.analysis.health.features import (
 )
 from kilocam.analysis.health.frozen_picture import FrozenPictureCheck
 from kilocam.analysis.health.scene_view import ALIKE, SETTLED_US, SceneView, pack_view, unpack_view
-from kilocam.core import CameraKey
-from kilocam.core.units import SECOND_US
+from kilocam.core import SECOND_US, CameraKey
 from kilocam.events.kinds.reported_events import FaultLabel, FaultVerdict
 
 MIN_INTERVAL_US = 3_500_000

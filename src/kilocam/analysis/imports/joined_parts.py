@@ -11,8 +11,7 @@ from kilocam.analysis.detection.tracking.tracked_object import STILL_OVERLAP
 from kilocam.analysis.imports.types import ImportOutcome
 from kilocam.analysis.scheduling.types import WINDOW_US
 from kilocam.analysis.types import event_id
-from kilocam.core import parse_timed_id
-from kilocam.core.ids import MAX_BEFORE_ID_US
+from kilocam.core import MAX_BEFORE_ID_US, parse_timed_id
 from kilocam.core.types.geometry import iou
 from kilocam.core.types.object_classes import THING_KINDS, kind_of_label
 from kilocam.events.kinds.analysis_results import Contribution

@@ -8,8 +8,7 @@ from itertools import pairwise
 from kilocam.analysis.detection.corrections import NO_CORRECTIONS, CameraCorrections
 from kilocam.analysis.detection.pipeline import WindowFindings
 from kilocam.analysis.interfaces import AnalysisSummary
-from kilocam.core import CameraKey, Span, Window
-from kilocam.core.spans import merge_spans
+from kilocam.core import CameraKey, Span, Window, merge_spans
 from kilocam.events.kinds.analysis_results import Contribution, SkipReason
 
 OVERLAP_US = 10_000_000

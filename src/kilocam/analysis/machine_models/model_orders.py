@@ -7,9 +7,8 @@ A machine follows an order only if it is newer than the machine's own last chang
 from collections.abc import Collection
 from typing import ClassVar
 
-from kilocam.core import now_us
+from kilocam.core import MINUTE_US, now_us
 from kilocam.core.database import SYSTEM
-from kilocam.core.units import MINUTE_US
 from kilocam.events.kinds.model_states import INTERRUPTED, CatalogueStatus
 from kilocam.fleet.documents import Document, DocumentStore
 

@@ -8,8 +8,7 @@ from dataclasses import asdict
 from pathlib import Path
 
 from kilocam.analysis.sub_stream_finder import NoSubStream, SubStreamFinder
-from kilocam.cameras.ingest import CertificatePins, ConnectFailed, advise_on_track
-from kilocam.cameras.ingest.probe import CameraSample
+from kilocam.cameras.ingest import CameraSample, CertificatePins, ConnectFailed, advise_on_track
 from kilocam.cameras.setup.probe_results import FoundStreamsOut, ProbeOut, SubStreamOut, TrackOut
 from kilocam.cameras.setup.stream_finder import (
     LoginRefused,

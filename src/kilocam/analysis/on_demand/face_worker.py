@@ -25,11 +25,10 @@ from kilocam.analysis.enrichments.faces.types import FaceOutcome, FacePhotoTask,
 from kilocam.analysis.enrichments.worker import enrichment_command
 from kilocam.analysis.models.manifest import is_installed
 from kilocam.analysis.retry import read_footage
-from kilocam.core import CameraKey
+from kilocam.core import SECOND_US, CameraKey
 from kilocam.core.database import TenantDatabase
 from kilocam.core.languages import translatable, translate
 from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.units import SECOND_US
 from kilocam.events import Event, EventsUnavailable
 from kilocam.events.backfill.skipped_windows import read_objects
 from kilocam.events.kinds.analysis_results import Contribution, TimedBox

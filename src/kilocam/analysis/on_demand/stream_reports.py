@@ -8,9 +8,8 @@ from kilocam.analysis import StoredPieces
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.analysis.streams.alignment import StreamAlignment
 from kilocam.analysis.streams.comparison import StreamComparison, StreamFormat, compare_streams
-from kilocam.core import CameraKey
+from kilocam.core import SECOND_US, CameraKey
 from kilocam.core.cache import Cache
-from kilocam.core.units import SECOND_US
 from kilocam.events.visibility.stream_choice import StreamFigures, StreamReport
 from kilocam.recording.log import Archive, PieceRef
 from kilocam.recording.types.sub_streams import sub_stream_key

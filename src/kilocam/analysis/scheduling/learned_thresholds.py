@@ -11,9 +11,8 @@ from contextlib import suppress
 from pathlib import Path
 
 from kilocam.analysis.scheduling.types import ActivityBaseline
-from kilocam.core import CameraKey
+from kilocam.core import CameraKey, subpartitions_of
 from kilocam.core.files import write_atomic
-from kilocam.core.ids import subpartitions_of
 from kilocam.recording.types.sub_streams import camera_of
 
 _log = logging.getLogger(__name__)

@@ -5,8 +5,7 @@ from dataclasses import dataclass
 
 from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.cameras.types.device_reports import DetectionDuty
-from kilocam.core import CameraKey
-from kilocam.core.units import HOUR_US
+from kilocam.core import HOUR_US, CameraKey
 from kilocam.recording.types.sub_streams import ANALYSED_CODECS
 
 

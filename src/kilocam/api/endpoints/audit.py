@@ -12,7 +12,7 @@ from kilocam.api.endpoints.cameras.cameras import Limit
 from kilocam.core import format_time
 from kilocam.core.languages import use_language
 from kilocam.core.types.api_model import ApiModel, Language, Moment
-from kilocam.fleet import AuditEntry, AuditLog, DocumentStore, Role
+from kilocam.fleet import AuditEntry, AuditLog, DocumentStore, ListPage, Role
 from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import check_time_order
@@ -26,7 +26,6 @@ from kilocam.fleet.audit_text.wording import (
     write_csv_rows,
 )
 from kilocam.fleet.people.types import KnownPerson
-from kilocam.fleet.types import ListPage
 from kilocam.recording.evidence import Case
 
 

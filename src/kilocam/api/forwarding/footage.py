@@ -13,8 +13,7 @@ from kilocam.api.endpoints.player.analysis_details import (
     AnalysisDetailsOut,
     redact_details,
 )
-from kilocam.core import KilocamError, Span, now_us, parse_time
-from kilocam.core.spans import merge_spans
+from kilocam.core import KilocamError, Span, merge_spans, now_us, parse_time
 from kilocam.core.types.api_model import RangeIn
 from kilocam.events.cases.exports import while_masks_hold
 from kilocam.events.visibility.camera_lookup import CameraLookup

@@ -13,9 +13,12 @@ from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access.binary_answer import BinaryAnswer
 from kilocam.fleet.access.caller import Caller
-from kilocam.recording.playback import UNMASKED_VIEW, MediaUrlKeys, MediaUrlRefused, NoSuchSegment
-from kilocam.recording.playback.signed_urls import (
+from kilocam.recording.playback import (
     MEDIA_PATH,
+    UNMASKED_VIEW,
+    MediaUrlKeys,
+    MediaUrlRefused,
+    NoSuchSegment,
     verify_media_url,
 )
 from kilocam.sites.forwarding.site_calls import SAFE_HEADERS, SiteCalls, SiteRequest

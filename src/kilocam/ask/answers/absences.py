@@ -26,11 +26,10 @@ from kilocam.ask.text_format import format_length, join_parts
 from kilocam.ask.types import Reply
 from kilocam.ask.wording.event_text import describe_event, describe_subject
 from kilocam.ask.wording.match_text import describe_scope
-from kilocam.core import GapCause, Span
+from kilocam.core import SECOND_US, GapCause, Span
 from kilocam.core.languages import translate
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.core.types.plates import PLATE_LABELS
-from kilocam.core.units import SECOND_US
 from kilocam.events.rules.stays import find_stays
 from kilocam.events.types import Event, EventFilter
 

@@ -7,9 +7,8 @@ from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.coverage import AUDIO_CLASSES, describe_ranges, measure_recorded_us
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.types import CameraCoverage
-from kilocam.core import Span
+from kilocam.core import Span, merge_spans
 from kilocam.core.languages import translate, translate_term
-from kilocam.core.spans import merge_spans
 from kilocam.events.types import Event, EventFilter
 
 BLINDING_FAULTS = ("frozen", "black", "covered")

@@ -19,8 +19,7 @@ from kilocam.ask.caller_data import CallerData
 from kilocam.ask.plan import NO_CONDITION, Intent, QuestionPlan, RelatedEvent
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.reads.types import PAGE_SIZE, CameraRule
-from kilocam.core import Span
-from kilocam.core.units import SECOND_US
+from kilocam.core import SECOND_US, Span
 from kilocam.events.rules.hits import HitCount
 from kilocam.events.rules.track_rules import RuleHit
 from kilocam.events.search.query_parser import stored_labels

@@ -19,9 +19,8 @@ from kilocam.ask.types import Reply
 from kilocam.ask.wording.answer_text import format_answer
 from kilocam.ask.wording.event_text import at_camera, describe_subject
 from kilocam.ask.wording.match_text import describe_word_limits
-from kilocam.core import Span, merge_spans
+from kilocam.core import SECOND_US, Span, merge_spans
 from kilocam.core.languages import translatable, translate, translate_count
-from kilocam.core.units import SECOND_US
 from kilocam.events.types import Event
 
 TOO_MANY = translatable("There are too many events to check that. Name a camera or a shorter time.")

@@ -60,9 +60,8 @@ from kilocam.events.visual_search.picture_checks.types import (
     PictureResult,
     ReportProgress,
 )
-from kilocam.fleet import Fleet, FleetNotFound
+from kilocam.fleet import CameraRuleStore, CameraZone, Fleet, FleetNotFound, load_rule_titles
 from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.rules import CameraRuleStore, CameraZone, load_rule_titles
 from kilocam.recording.playback import Playback
 
 

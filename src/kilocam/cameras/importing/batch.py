@@ -13,8 +13,7 @@ from kilocam.cameras.importing.free_space import ImportSpace
 from kilocam.cameras.importing.messages import ImportReport, UploadedFile
 from kilocam.cameras.importing.stored_times import SESSION_SPREAD_US, StoredTimes, TimeUse
 from kilocam.core import CameraSession, Piece, PieceFlag, Span
-from kilocam.recording.log import LateFootageWriter
-from kilocam.recording.log.index import JITTER_TOLERANCE_US
+from kilocam.recording.log import JITTER_TOLERANCE_US, LateFootageWriter
 
 _MAX_SPANS = 10_000
 _CHECK_EVERY_BYTES = 256 << 10

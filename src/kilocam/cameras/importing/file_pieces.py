@@ -8,8 +8,7 @@ from typing import BinaryIO
 from kilocam.cameras.importing.file_packets import FilePacketizer
 from kilocam.cameras.ingest.activity.frame_complexity import ComplexitySampler
 from kilocam.cameras.ingest.packet_scanner import MAX_PIECE_S, PieceScanner, activity_meter_for
-from kilocam.core import CameraKey, CameraSession, Piece, PieceFlag
-from kilocam.core.types.footage import MAX_PAUSE_US
+from kilocam.core import MAX_PAUSE_US, CameraKey, CameraSession, Piece, PieceFlag
 from kilocam.media.codecs import VIDEO_CLOCK, FilePicture, FileSound, open_video_file
 from kilocam.media.rtsp import packet_filter_for
 from kilocam.recording.types.late_footage import IMPORT_EPOCH

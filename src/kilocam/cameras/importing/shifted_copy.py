@@ -6,10 +6,8 @@ from dataclasses import replace
 from kilocam.cameras.importing.errors import ImportUnavailable
 from kilocam.cameras.importing.messages import HostRequest, ShiftTrial
 from kilocam.cameras.importing.stored_times import StoredTimes, TimeUse
-from kilocam.core import CameraKey, CameraSession, GapCause, Piece
-from kilocam.core.units import MINUTE_US
-from kilocam.recording.log import Archive
-from kilocam.recording.log.read.archive import PieceRef
+from kilocam.core import MINUTE_US, CameraKey, CameraSession, GapCause, Piece
+from kilocam.recording.log import Archive, PieceRef
 from kilocam.recording.types.late_footage import IMPORT_EPOCH
 
 _PART_US = 10 * MINUTE_US

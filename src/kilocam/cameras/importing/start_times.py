@@ -22,9 +22,8 @@ from kilocam.cameras.importing.time_patterns import (
     ZONE_HOURS,
     ZONES_AFTER_CLOCK,
 )
-from kilocam.core import ConfigError, parse_time
+from kilocam.core import HOUR_US, MINUTE_US, SECOND_US, ConfigError, parse_time
 from kilocam.core.types.footage import DEVICE_TAG
-from kilocam.core.units import HOUR_US, MINUTE_US, SECOND_US
 
 Origin = Literal["name", "metadata", "frigate", "file"]
 _Parts = Mapping[str, str | None]

@@ -7,11 +7,8 @@ from enum import Enum, auto
 from operator import attrgetter
 from typing import TypeVar
 
-from kilocam.core import CameraKey, GapCause, Piece, Span, merge_spans, now_us
-from kilocam.core.units import MINUTE_US
-from kilocam.recording.log import Archive, IndexEntry
-from kilocam.recording.log.file_names import parse_name
-from kilocam.recording.log.index import JITTER_TOLERANCE_US
+from kilocam.core import MINUTE_US, CameraKey, GapCause, Piece, Span, merge_spans, now_us
+from kilocam.recording.log import JITTER_TOLERANCE_US, Archive, IndexEntry, parse_name
 from kilocam.recording.types.late_footage import IMPORT_EPOCH
 
 SESSION_SPREAD_US = 100_000

@@ -17,10 +17,8 @@ from typing_extensions import override
 
 from kilocam.cameras.importing.errors import UploadNotFound, missing_upload
 from kilocam.cameras.importing.messages import UploadedFile
-from kilocam.core import now_us
+from kilocam.core import DAY_US, HOUR_US, check_id, now_us
 from kilocam.core.files import read_text_or_empty, write_atomic
-from kilocam.core.ids import check_id
-from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.recording.log.disk import Disk, write_all
 from kilocam.recording.log.late_writer import delete_unfinished_files
 from kilocam.recording.log.scratch_key import ScratchKey

@@ -16,13 +16,12 @@ from kilocam.cameras.ingest.connect import (
 )
 from kilocam.cameras.ingest.connection_manager import ConnectionManager
 from kilocam.cameras.ingest.errors import ConnectFailed
-from kilocam.cameras.ingest.gstreamer_source import connect_camera
-from kilocam.cameras.ingest.probe import TrackReport, advise_on_track
+from kilocam.cameras.ingest.probe import CameraSample, TrackReport, advise_on_track
 from kilocam.cameras.ingest.transport.certificate_pins import CertificatePins
-from kilocam.cameras.ingest.transport.choice import TransportChoice
 
 __all__ = [
     "CameraConnection",
+    "CameraSample",
     "CameraSpec",
     "CameraState",
     "CameraStatus",
@@ -33,9 +32,7 @@ __all__ = [
     "PipelineHandle",
     "TcpDialler",
     "TrackReport",
-    "TransportChoice",
     "advise_on_track",
     "connect",
-    "connect_camera",
     "scanner_name",
 ]

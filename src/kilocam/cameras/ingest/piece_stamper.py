@@ -9,9 +9,8 @@ from kilocam.cameras.ingest.compiled_loop import compiled_stamps
 from kilocam.cameras.ingest.media_clock import ArrivalClock, MediaClock
 from kilocam.cameras.ingest.packet_scanner import ScannedPiece
 from kilocam.cameras.ingest.piece_sink import PieceSink
-from kilocam.core import CameraSession, Gap, GapCause, Piece, PieceFlag
+from kilocam.core import MAX_PAUSE_US, CameraSession, Gap, GapCause, Piece, PieceFlag
 from kilocam.core.compiled import shared_with
-from kilocam.core.types.footage import MAX_PAUSE_US
 
 MIN_GAP_US = 1_000_000
 _PAUSE_FACTOR = 2.5

@@ -33,8 +33,7 @@ from kilocam.cameras.onvif.http_post import HttpPoster, request_target
 from kilocam.cameras.onvif.xml_values import clean_text, find_all, local_name, read_text
 from kilocam.core import Clock, SystemClock
 from kilocam.fleet.camera_logins import split_login
-from kilocam.media.rtsp import Credentials
-from kilocam.media.rtsp.auth import Authenticator
+from kilocam.media.rtsp import Authenticator, Credentials
 
 if TYPE_CHECKING:
     from kilocam.cameras.onvif.soap import SoapMessage

@@ -12,9 +12,8 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 
 from kilocam.cameras.exchange.assignment_file import AssignedCamera, camera_item
-from kilocam.core import CameraKey, RetryDelay
+from kilocam.core import CameraKey, RetryDelay, skip_partial_outage
 from kilocam.core.bus import Bus, BusError
-from kilocam.core.errors import skip_partial_outage
 from kilocam.fleet import AddressCipher, CameraDetails, Fleet
 from kilocam.fleet.machines import (
     CAMERA_LISTS,

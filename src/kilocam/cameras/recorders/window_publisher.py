@@ -20,13 +20,11 @@ from functools import lru_cache
 from pathlib import Path
 
 from kilocam.cameras.recorders.window_selector import SILENT_US, WindowSelector
-from kilocam.core import CameraKey, GopRef, GopRefs, now_us
+from kilocam.core import HOUR_US, PARTITIONS, CameraKey, GopRef, GopRefs, now_us
 from kilocam.core.bus import Bus, BusError, BusUnavailable
 from kilocam.core.failures import task_failure
 from kilocam.core.files import StatusFile
-from kilocam.core.ids import PARTITIONS
 from kilocam.core.tracing import begin_window_trace, is_tracing
-from kilocam.core.units import HOUR_US
 from kilocam.recording.log import NO_KEYS, LogPosition, LogWriter, RecordCipher, replay
 
 _log = logging.getLogger(__name__)

@@ -10,6 +10,8 @@ from typing import Generic, TypeVar
 from urllib.parse import parse_qsl
 
 from kilocam.core import (
+    HOUR_US,
+    SECOND_US,
     SITE_SCHEME,
     CameraKey,
     ConfigError,
@@ -23,7 +25,6 @@ from kilocam.core.cache import Cache
 from kilocam.core.token_bucket import TokenBucket
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.reported_status import IMPORTED_REASON, ReportedCameraStatus
-from kilocam.core.units import HOUR_US, SECOND_US
 from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.fleet import (
     AuditLog,
@@ -33,11 +34,11 @@ from kilocam.fleet import (
     Role,
     Token,
     Unauthenticated,
+    hash_secret,
 )
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.access.rate_limit import RateLimit
-from kilocam.fleet.tokens import hash_secret
 
 MAX_GUESSES = 10
 """Wrong tokens of one address at once; it gets a further one after each `_GUESS_US`."""

@@ -4,8 +4,7 @@ import asyncio
 import logging
 from dataclasses import dataclass
 
-from kilocam.core import CameraKey, KilocamError, Piece
-from kilocam.core.units import MINUTE_US
+from kilocam.core import MINUTE_US, CameraKey, KilocamError, Piece
 from kilocam.recording.log import Archive, PieceRef
 
 _SEARCH_US = (MINUTE_US // 2, 15 * MINUTE_US)

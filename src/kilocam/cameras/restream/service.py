@@ -7,10 +7,9 @@ from collections.abc import Callable
 from kilocam.cameras.restream.access import RestreamAccess, StreamGrant
 from kilocam.cameras.restream.connection import RestreamConnection
 from kilocam.cameras.restream.streams import SharedStreams
-from kilocam.core import KilocamError, SystemClock
+from kilocam.core import SECOND_US, KilocamError, SystemClock
 from kilocam.core.cache import Cache
 from kilocam.core.token_bucket import TokenBucket
-from kilocam.core.units import SECOND_US
 from kilocam.fleet.access.problem import Problem
 
 MAX_WAITING, MAX_WAITING_OF_ADDRESS = 1000, 200

@@ -14,9 +14,8 @@ from dataclasses import dataclass, field
 from typing import Protocol
 
 from kilocam.cameras.restream.recorded_gop import read_recorded_gop
-from kilocam.core import CameraKey, CameraSession, KilocamError, Piece, url_scheme
+from kilocam.core import SECOND_US, CameraKey, CameraSession, KilocamError, Piece, url_scheme
 from kilocam.core.background import cancel_tasks
-from kilocam.core.units import SECOND_US
 from kilocam.fleet.access.problem import Problem
 from kilocam.media.rtsp import ChannelMap, RelayedMedia, map_channels
 from kilocam.recording.footage_server import FollowPieces

@@ -9,13 +9,12 @@ record of one connection). `docs/design/rtsp.md` has an overview.
 """
 
 from kilocam.cameras.simulate.connection_history import ConnectionHistory
-from kilocam.cameras.simulate.errors import ListenError, SimulateError
-from kilocam.cameras.simulate.faults import FaultInterval, Faults, OfflineMode
+from kilocam.cameras.simulate.faults import FaultInterval, Faults
 from kilocam.cameras.simulate.fleet import CameraGroup, FootageInput, SimulatedFleet
 from kilocam.cameras.simulate.ledger import Ledger
 from kilocam.cameras.simulate.run import PASSWORD_VARIABLE, run_simulator, run_until_signal
 from kilocam.cameras.simulate.server import Simulator
-from kilocam.cameras.simulate.transports import SimulatedTransports, SrtpMode
+from kilocam.cameras.simulate.transports import SimulatedTransports
 
 __all__ = [
     "PASSWORD_VARIABLE",
@@ -25,13 +24,9 @@ __all__ = [
     "Faults",
     "FootageInput",
     "Ledger",
-    "ListenError",
-    "OfflineMode",
-    "SimulateError",
     "SimulatedFleet",
     "SimulatedTransports",
     "Simulator",
-    "SrtpMode",
     "run_simulator",
     "run_until_signal",
 ]

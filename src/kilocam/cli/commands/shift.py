@@ -8,8 +8,7 @@ import click
 
 from kilocam.cli.api_client import ApiClient, call_patiently
 from kilocam.cli.options import client_options, json_option, tenant_option
-from kilocam.core import check_id, format_time
-from kilocam.core.units import find_timezone, parse_duration
+from kilocam.core import check_id, find_timezone, format_time, parse_duration
 
 
 @click.command(epilog="\b\nExample:\n  kilocam shift garden --by -7h")

@@ -7,8 +7,13 @@ from pathlib import Path
 import click
 import uvloop
 
-from kilocam.cameras.simulate import PASSWORD_VARIABLE, Simulator, run_simulator, run_until_signal
-from kilocam.cameras.simulate.faults import Faults
+from kilocam.cameras.simulate import (
+    PASSWORD_VARIABLE,
+    Faults,
+    Simulator,
+    run_simulator,
+    run_until_signal,
+)
 from kilocam.cameras.simulate.onvif.fleet import OnvifOptions
 from kilocam.cameras.simulate.packetiser import as_latm
 from kilocam.cameras.simulate.run import fleet_from_files, read_credentials

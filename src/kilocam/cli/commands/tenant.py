@@ -9,14 +9,13 @@ import click
 
 from kilocam.cli.operation_progress import watch_operation
 from kilocam.cli.options import config_option, data_option
-from kilocam.core import ConfigError
+from kilocam.core import ConfigError, format_size
 from kilocam.core.data_dir import DataDir
 from kilocam.core.database import SYSTEM, ControlDatabase, DatabaseError, TenantDatabase
 from kilocam.core.database.moves.tenant_rows import estimate_sizes
 from kilocam.core.database.shard_survey import choose_shard
 from kilocam.core.operations import OperationRecord, OperationStore
 from kilocam.core.settings import load_settings
-from kilocam.core.units import format_size
 from kilocam.fleet import Fleet, KeyFolder
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.fleet.tenant_moves import TenantMoves

@@ -12,9 +12,8 @@ from kilocam.cli.api_client import ApiClient
 from kilocam.cli.sign_in_line import admin_link, may_print_link
 from kilocam.cli.video_import.plan import ImportPlan
 from kilocam.cli.video_import.transfer import ImportTransfer
-from kilocam.core import KilocamError
+from kilocam.core import KilocamError, find_timezone
 from kilocam.core.files import write_atomic
-from kilocam.core.units import find_timezone
 from kilocam.run.installation.installation import Installation
 
 _BROWSER_VARIABLES = ("DISPLAY", "WAYLAND_DISPLAY", "BROWSER")

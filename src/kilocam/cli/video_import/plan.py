@@ -20,8 +20,15 @@ from kilocam.cameras.importing.start_times import (
 )
 from kilocam.cli.api_client import one_line
 from kilocam.cli.progress_line import ProgressLine
-from kilocam.core import ConfigError, KilocamError, check_id, now_us
-from kilocam.core.units import MINUTE_US, SECOND_US, format_size
+from kilocam.core import (
+    MINUTE_US,
+    SECOND_US,
+    ConfigError,
+    KilocamError,
+    check_id,
+    format_size,
+    now_us,
+)
 from kilocam.fleet.camera_details import convert_id
 from kilocam.media.codecs import VideoFileError, describe_video_file
 

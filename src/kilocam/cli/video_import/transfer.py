@@ -12,8 +12,7 @@ from kilocam.cli.api_client import ApiClient, ServerError, call_patiently, one_l
 from kilocam.cli.operation_progress import wait_for_operation
 from kilocam.cli.progress_line import ProgressLine
 from kilocam.cli.video_import.plan import ImportPlan, PlannedFile, format_length
-from kilocam.core import KilocamError, format_time
-from kilocam.core.units import format_size
+from kilocam.core import KilocamError, format_size, format_time
 
 _BATCH_BYTES = 2 << 30
 """Uploads take disk space until their batch is stored."""

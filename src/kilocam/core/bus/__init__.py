@@ -13,16 +13,8 @@ with deferred_import("aiohttp"):
 
 from kilocam.core import StreamPosition
 from kilocam.core.bus.connection import BusTarget
-from kilocam.core.bus.dead_letters import DeadLetter, DeadLetterQueue
-from kilocam.core.bus.errors import (
-    BusBusy,
-    BusConflict,
-    BusError,
-    BusUnavailable,
-    RevisionConflict,
-    UnencodableMessage,
-    UnreadableMessage,
-)
+from kilocam.core.bus.dead_letters import DeadLetter
+from kilocam.core.bus.errors import BusBusy, BusConflict, BusError, BusUnavailable, RevisionConflict
 from kilocam.core.bus.jetstream_config import DEAD_LETTERS_STREAM, EVENTS_STREAM, WINDOWS_STREAM
 from kilocam.core.bus.key_value import KeyValueChange, KeyValueEntry, KeyValueStore, KeyValueSynced
 from kilocam.core.bus.leases import (
@@ -33,7 +25,7 @@ from kilocam.core.bus.leases import (
     LeaseSet,
 )
 from kilocam.core.bus.message_codec import Schema
-from kilocam.core.bus.ordered_consumer import DeliveredMessage, StreamBacklog
+from kilocam.core.bus.ordered_consumer import StreamBacklog
 from kilocam.core.bus.partition_division import DIVIDE_ABOVE
 from kilocam.core.bus.peers import PeerGroup
 
@@ -49,8 +41,6 @@ __all__ = [
     "BusTarget",
     "BusUnavailable",
     "DeadLetter",
-    "DeadLetterQueue",
-    "DeliveredMessage",
     "KeyValueChange",
     "KeyValueEntry",
     "KeyValueStore",
@@ -65,6 +55,4 @@ __all__ = [
     "Schema",
     "StreamBacklog",
     "StreamPosition",
-    "UnencodableMessage",
-    "UnreadableMessage",
 ]

@@ -23,14 +23,11 @@ from kilocam.core.database.credentials import (
 )
 from kilocam.core.database.error_mapping import map_database_errors
 from kilocam.core.database.errors import (
-    DatabaseAccessDenied,
-    DatabaseBusy,
     DatabaseConflict,
     DatabaseError,
     DatabaseUnavailable,
     IsolationError,
     LoginRefused,
-    MigrationError,
     NoPartition,
     RowRejected,
     StatementTimeout,
@@ -44,15 +41,8 @@ from kilocam.core.database.migration_runner import MigrationPackage
 from kilocam.core.database.outbox import Outbox, OutboxMessage
 from kilocam.core.database.pool import PoolLimits, ping
 from kilocam.core.database.read_replica import repeat_on_primary
-from kilocam.core.database.shard_survey import ShardState
 from kilocam.core.database.tenant_database import TenantDatabase
-from kilocam.core.database.tenant_placement import (
-    HOME,
-    SYSTEM,
-    Placement,
-    SchemaLocation,
-    Shard,
-)
+from kilocam.core.database.tenant_placement import HOME, SYSTEM, SchemaLocation, Shard
 from kilocam.core.database.transaction import Row, Transaction, integer_array, text_array
 
 __all__ = [
@@ -62,8 +52,6 @@ __all__ = [
     "HOME",
     "SYSTEM",
     "ControlDatabase",
-    "DatabaseAccessDenied",
-    "DatabaseBusy",
     "DatabaseConflict",
     "DatabaseError",
     "DatabaseSecrets",
@@ -72,18 +60,15 @@ __all__ = [
     "LastKnownRows",
     "LoginRefused",
     "LongTransactionCheck",
-    "MigrationError",
     "MigrationPackage",
     "NoPartition",
     "Outbox",
     "OutboxMessage",
-    "Placement",
     "PoolLimits",
     "Row",
     "RowRejected",
     "SchemaLocation",
     "Shard",
-    "ShardState",
     "StatementTimeout",
     "TenantDatabase",
     "TenantUnavailable",

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import date
 
-from kilocam.core import CameraKey, Span
+from kilocam.core import DAY_US, CameraKey, Span
 from kilocam.core.bus import Bus
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.operations import (
@@ -14,7 +14,6 @@ from kilocam.core.operations import (
     OperationStore,
     OperationsUnavailable,
 )
-from kilocam.core.units import DAY_US
 from kilocam.events.partitions import (
     MAX_REQUESTED_DAYS,
     PARTITIONED_TABLES,

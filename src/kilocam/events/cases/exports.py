@@ -5,10 +5,9 @@ from contextlib import aclosing
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
-from kilocam.core import CameraKey, format_time, now_us, parse_time
+from kilocam.core import DAY_US, CameraKey, format_time, now_us, parse_time
 from kilocam.core.operations import Finished, NewOperation, OperationKind, OperationRun
 from kilocam.core.operations.store import missing_operation
-from kilocam.core.units import DAY_US
 from kilocam.events.cases.store import CaseStore
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access.binary_answer import BinaryAnswer

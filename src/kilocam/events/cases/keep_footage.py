@@ -6,10 +6,9 @@ from uuid import UUID, uuid5
 
 from pydantic import BaseModel, Field
 
-from kilocam.core import Span, now_us
+from kilocam.core import DAY_US, HOUR_US, Span, now_us
 from kilocam.core.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
 from kilocam.core.types.api_model import ApiModel, Moment
-from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import EventQueries
 from kilocam.events.cases.store import CaseStore, check_case, name_author
 from kilocam.events.public_event import event_title

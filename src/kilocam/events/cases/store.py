@@ -6,8 +6,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 
-from kilocam.core import now_us
-from kilocam.core.units import DAY_US
+from kilocam.core import DAY_US, now_us
 from kilocam.fleet import (
     DocumentStore,
     FleetNotFound,

@@ -11,11 +11,10 @@ from dataclasses import astuple, dataclass
 from itertools import pairwise
 from uuid import UUID
 
-from kilocam.core import CameraKey, Window
+from kilocam.core import HOUR_US, SECOND_US, CameraKey, Window
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.geometry import Box, iou
-from kilocam.core.units import HOUR_US, SECOND_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.kinds.analysis_results import TimedBox

@@ -5,16 +5,14 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.core import format_time
+from kilocam.core import DAY_US, HOUR_US, format_time
 from kilocam.core.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
 from kilocam.core.types.api_model import RangeIn
-from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import RuleHitStore
-from kilocam.fleet import Fleet, Role
+from kilocam.fleet import Fleet, Role, load_rule_titles
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.access.problem import Problem, check_time_order
-from kilocam.fleet.rules import load_rule_titles
 
 _KIND = "apply_rule"
 _MAX_DAYS = 366

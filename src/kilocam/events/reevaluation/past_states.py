@@ -6,11 +6,10 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.core import CameraKey, now_us
+from kilocam.core import DAY_US, CameraKey, now_us
 from kilocam.core.operations import NewOperation, OperationConflict, OperationRecord, OperationState
 from kilocam.core.types.api_model import ApiModel, CameraId
 from kilocam.core.types.operation_kinds import HISTORY_KIND
-from kilocam.core.units import DAY_US
 from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import InvalidField, Role

@@ -10,10 +10,9 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 
-from kilocam.core import CameraKey, Clock
+from kilocam.core import DAY_US, HOUR_US, CameraKey, Clock
 from kilocam.core.database import ControlDatabase, delete_in_batches
 from kilocam.core.types.retention_rule import RetentionRule
-from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events import create_partitions, drop_partitions
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import ClearedPartitions, drop_old_pictures

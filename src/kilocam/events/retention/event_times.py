@@ -5,13 +5,11 @@ import logging
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 
-from kilocam.core import CameraKey, RetryDelay, Span
+from kilocam.core import HOUR_US, CameraKey, RetryDelay, Span
 from kilocam.core.database import ControlDatabase, DatabaseError, Row, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.units import HOUR_US
 from kilocam.events.kinds.analysis_results import SkipReason
-from kilocam.recording.log import EventTimes
-from kilocam.recording.log.gop_tracker import MAX_PLAYED_GOP_US
+from kilocam.recording.log import MAX_PLAYED_GOP_US, EventTimes
 
 _SQL = load_queries("kilocam.events.retention", "event_times.sql")
 

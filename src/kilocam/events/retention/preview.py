@@ -8,11 +8,10 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.core import SITE_SCHEME, CameraKey, Gap, Span, now_us
+from kilocam.core import SITE_SCHEME, CameraKey, Gap, Span, format_size, now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.reported_status import CameraStatusSource
 from kilocam.core.types.retention_rule import LostAges, RetentionRule, lost_ages
-from kilocam.core.units import format_size
 from kilocam.events.retention.forecast import ASSUMED_SHARES
 from kilocam.events.retention.rule_changes import ChangeRetention, RetentionRules
 from kilocam.events.retention.rule_store import CameraRetention, RetentionValues

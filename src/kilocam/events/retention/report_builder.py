@@ -6,10 +6,9 @@ from pathlib import Path
 
 from pydantic import BaseModel
 
-from kilocam.core import CameraKey
+from kilocam.core import HOUR_US, CameraKey
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import StorageSettings
-from kilocam.core.units import HOUR_US
 from kilocam.events.retention.rule_file import MachineRules
 from kilocam.events.retention.rule_store import CameraRetention, RetentionValues, size_in_settings
 from kilocam.events.retention.storage_reports import StorageReport

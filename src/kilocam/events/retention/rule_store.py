@@ -13,10 +13,9 @@ from typing import Self
 
 from pydantic import BaseModel, ConfigDict
 
-from kilocam.core import CameraKey
+from kilocam.core import CameraKey, skip_partial_outage
 from kilocam.core.database import SYSTEM, ControlDatabase, LastKnownRows, Row
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.errors import skip_partial_outage
 from kilocam.core.settings import CameraSettings, Settings, StorageSettings
 from kilocam.core.types.retention_rule import RetentionRule, longest_rule
 from kilocam.fleet.camera_details import CameraDetails

@@ -6,11 +6,10 @@ from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from functools import partial
 
-from kilocam.core import RetryDelay, now_us
+from kilocam.core import RetryDelay, backoff, now_us
 from kilocam.core.background import start_in_thread
 from kilocam.core.database import SYSTEM
 from kilocam.core.files import StatusFile
-from kilocam.core.retry import backoff
 from kilocam.events.retention.erasure_copy import ErasureStatusFile
 from kilocam.events.retention.storage_reports import FootageAge
 from kilocam.events.retention.store_reports import StoreReport

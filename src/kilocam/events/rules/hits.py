@@ -13,12 +13,11 @@ from dataclasses import dataclass, replace
 from itertools import groupby
 from uuid import UUID
 
-from kilocam.core import CameraKey, Window
+from kilocam.core import DAY_US, MINUTE_US, CameraKey, Window
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.camera_rules import Rule, Zone
 from kilocam.core.types.object_classes import final_label
-from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.group_rules import (

@@ -12,12 +12,11 @@ from itertools import pairwise, product
 from math import hypot
 from typing import NamedTuple
 
-from kilocam.core import CameraKey
+from kilocam.core import SECOND_US, CameraKey
 from kilocam.core.database import Row, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.geometry import Point, iou
 from kilocam.core.types.object_classes import kind_of_label
-from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.appearances import SAME_APPEARANCE, appearance_distance
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.tracks import TrackPoint

@@ -12,9 +12,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from math import ceil
 
-from kilocam.core import now_us
+from kilocam.core import DAY_US, now_us
 from kilocam.core.database import Row, Transaction
-from kilocam.core.units import DAY_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.search.query_parser import SearchQuery, stored_labels
 from kilocam.events.transactions import use_custom_plans

@@ -8,9 +8,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import accumulate, chain
 
-from kilocam.core import Clock, SystemClock, format_duration
+from kilocam.core import DAY_US, Clock, SystemClock, format_duration
 from kilocam.core.database import TenantDatabase, Transaction
-from kilocam.core.units import DAY_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import InvalidEventRequest, NoVectorSupport
 from kilocam.events.imported_ranges import ImportedRanges

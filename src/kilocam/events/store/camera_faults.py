@@ -9,11 +9,10 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
-from kilocam.core import CameraKey, Clock, SystemClock
+from kilocam.core import HOUR_US, CameraKey, Clock, SystemClock
 from kilocam.core.database import NoPartition, Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.reported_status import CameraFault
-from kilocam.core.units import HOUR_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import EventsNotFound, map_event_errors
 from kilocam.events.kinds.reported_events import EventSource, FaultVerdict, ReportedEvent

@@ -5,7 +5,14 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from kilocam.core import CameraKey, Window
+from kilocam.core import (
+    PARTITIONS,
+    SUBPARTITIONS,
+    CameraKey,
+    Window,
+    subpartitions_of,
+    whole_partition,
+)
 from kilocam.core.database import (
     SYSTEM,
     Row,
@@ -14,7 +21,6 @@ from kilocam.core.database import (
     Transaction,
     UnknownTenant,
 )
-from kilocam.core.ids import PARTITIONS, SUBPARTITIONS, subpartitions_of, whole_partition
 from kilocam.events.columns import load_event_queries
 from kilocam.events.kinds.analysis_results import BackfillRange, Contribution, TimedBox
 from kilocam.events.kinds.stored_analysis import (

@@ -3,10 +3,9 @@
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
-from kilocam.core import Span, Window
+from kilocam.core import EventSource, Span, Window, source_of_event
 from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.ids import EventSource, source_of_event
 from kilocam.core.types.object_classes import SPEECH
 from kilocam.events.kinds.analysis_results import Contribution
 from kilocam.events.transactions import event_transaction

@@ -10,11 +10,10 @@ from collections.abc import Mapping, Sequence
 from datetime import date
 from typing import NamedTuple
 
-from kilocam.core import CameraKey
+from kilocam.core import DAY_US, HOUR_US, CameraKey
 from kilocam.core.database import ControlDatabase, SchemaLocation, load_fenced_tenants
 from kilocam.core.types.object_classes import SPEECH, TEXT
 from kilocam.core.types.retention_rule import RetentionRule
-from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import day_of, day_start_us
 

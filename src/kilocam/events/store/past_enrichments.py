@@ -6,10 +6,9 @@ from uuid import UUID
 
 from typing_extensions import override
 
-from kilocam.core import CameraKey, Span, Window
+from kilocam.core import DAY_US, MINUTE_US, SECOND_US, CameraKey, Span, Window
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.types.object_classes import SEEN_LABELS, SPEECH
-from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.events.kinds.analysis_results import Contribution

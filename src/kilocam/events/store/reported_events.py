@@ -8,7 +8,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from kilocam.core import Clock, ConfigError, SystemClock, Window
+from kilocam.core import DAY_US, Clock, ConfigError, SystemClock, Window
 from kilocam.core.database import (
     NoPartition,
     RowRejected,
@@ -19,7 +19,6 @@ from kilocam.core.database import (
 )
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.geometry import WHOLE_PICTURE
-from kilocam.core.units import DAY_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.kinds.analysis_results import (
     Contribution,

@@ -9,12 +9,10 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from kilocam.core import CameraKey, Span, SystemClock, Window
+from kilocam.core import DAY_US, CameraKey, EventSource, Span, SystemClock, Window, source_of_event
 from kilocam.core.database import NoPartition, TenantDatabase, Transaction
-from kilocam.core.ids import EventSource, source_of_event
 from kilocam.core.types.object_classes import SOUND, SPEECH, TEXT
 from kilocam.core.types.reported_status import CameraFault
-from kilocam.core.units import DAY_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import InvalidEventRequest, map_event_errors
 from kilocam.events.imported_ranges import ImportedRange, ImportedRanges, load_last_imports

@@ -10,11 +10,10 @@ import zlib
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from kilocam.core import CameraKey, Span
+from kilocam.core import SECOND_US, CameraKey, Span
 from kilocam.core.database import Row, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.geometry import Box, iou
-from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
 from kilocam.events.kinds.analysis_results import WindowResult
 from kilocam.events.partitions import KEEP_PICTURES_US

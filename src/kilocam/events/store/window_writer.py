@@ -15,7 +15,18 @@ from datetime import date
 from operator import attrgetter
 from typing import TypeVar
 
-from kilocam.core import CameraKey, Clock, ConfigError, SystemClock, Window, check_id
+from kilocam.core import (
+    DAY_US,
+    MINUTE_US,
+    CameraKey,
+    Clock,
+    ConfigError,
+    SystemClock,
+    Window,
+    check_id,
+    subpartitions_of,
+    whole_partition,
+)
 from kilocam.core.bus import StreamPosition
 from kilocam.core.database import (
     SYSTEM,
@@ -29,8 +40,6 @@ from kilocam.core.database import (
     Transaction,
     UnknownTenant,
 )
-from kilocam.core.ids import subpartitions_of, whole_partition
-from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.kinds.analysis_results import (
     Contribution,

@@ -4,9 +4,8 @@ import asyncio
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 
-from kilocam.core import CameraKey, now_us
+from kilocam.core import MINUTE_US, CameraKey, now_us
 from kilocam.core.types.geometry import WHOLE_PICTURE
-from kilocam.core.units import MINUTE_US
 from kilocam.events import Event
 from kilocam.events.visibility.camera_lookup import CameraLookup, hides_picture
 from kilocam.events.visual_search.picture_checks.interfaces import PermittedPictures

@@ -5,8 +5,7 @@ import base64
 import hmac
 import secrets
 
-from kilocam.core import Clock, SystemClock
-from kilocam.core.units import DAY_US
+from kilocam.core import DAY_US, Clock, SystemClock
 from kilocam.fleet import (
     AddressCipher,
     InvalidField,

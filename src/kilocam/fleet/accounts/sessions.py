@@ -13,8 +13,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from kilocam.core import Clock, SystemClock
-from kilocam.core.units import DAY_US, HOUR_US
+from kilocam.core import DAY_US, HOUR_US, Clock, SystemClock
 from kilocam.fleet.accounts.revocations import Revocations
 from kilocam.fleet.errors import Unauthenticated
 from kilocam.fleet.keys.keyring import Keyring, KeyUse

@@ -12,9 +12,8 @@ from collections.abc import Callable, Mapping
 from contextlib import aclosing, suppress
 from dataclasses import dataclass
 
-from kilocam.core import RetryDelay, now_us
+from kilocam.core import HOUR_US, RetryDelay, now_us
 from kilocam.core.bus import Bus, BusError, KeyValueChange, KeyValueStore, RevisionConflict
-from kilocam.core.units import HOUR_US
 from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.accounts.revocations import Revocations
 

@@ -9,9 +9,7 @@ import logging
 from contextlib import suppress
 from pathlib import Path
 
-from kilocam.core import RetryDelay, check_id, now_us
-from kilocam.core.errors import skip_partial_outage
-from kilocam.core.units import DAY_US
+from kilocam.core import DAY_US, RetryDelay, check_id, now_us, skip_partial_outage
 from kilocam.fleet import FleetConflict, FleetNotFound, FleetUnavailable, TokenStore, token_subject
 from kilocam.fleet.accounts.revocations import Revocations
 from kilocam.fleet.accounts.sessions import SessionManager

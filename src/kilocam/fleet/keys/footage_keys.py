@@ -19,10 +19,9 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from kilocam.core import KilocamError
+from kilocam.core import KilocamError, check_id
 from kilocam.core.failures import task_failure
 from kilocam.core.files import sync_directory, write_atomic
-from kilocam.core.ids import check_id
 from kilocam.fleet.errors import DecryptionFailed
 from kilocam.fleet.keys.address_cipher import AddressCipher
 from kilocam.fleet.keys.keyring import Keyring

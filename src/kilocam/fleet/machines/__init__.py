@@ -6,15 +6,10 @@ Start reading at: `records.py`, then `planner.py`; docs/design/machines.md has t
 """
 
 from kilocam.fleet.machines.clock_offsets import MAX_OFFSET_US, clock_offsets
-from kilocam.fleet.machines.errors import (
-    MachineConflict,
-    MachineError,
-    MachineNotFound,
-    MachinesUnavailable,
-)
+from kilocam.fleet.machines.errors import MachineConflict, MachineError, MachineNotFound
 from kilocam.fleet.machines.lease_timer import LEASE_S, RENEW_S
 from kilocam.fleet.machines.machine_lease import MachineLease
-from kilocam.fleet.machines.orders import OrderName, forget_machine, give_order
+from kilocam.fleet.machines.orders import OrderName, forget_machine
 from kilocam.fleet.machines.planner import make_plan
 from kilocam.fleet.machines.records import (
     CAMERA_LISTS,
@@ -26,7 +21,7 @@ from kilocam.fleet.machines.records import (
     RecordedCameras,
 )
 from kilocam.fleet.machines.registry import PLAN_NAME, MachineRegistry
-from kilocam.fleet.machines.states import MachineState, MachineStates, StateName, describe_machines
+from kilocam.fleet.machines.states import MachineState, StateName, describe_machines
 from kilocam.fleet.machines.uncopied import UncopiedFootage, describe_loss
 from kilocam.fleet.machines.view import MachinesView
 
@@ -46,8 +41,6 @@ __all__ = [
     "MachineRegistry",
     "MachineReport",
     "MachineState",
-    "MachineStates",
-    "MachinesUnavailable",
     "MachinesView",
     "OrderName",
     "PlacementPlan",
@@ -58,6 +51,5 @@ __all__ = [
     "describe_loss",
     "describe_machines",
     "forget_machine",
-    "give_order",
     "make_plan",
 ]

@@ -13,12 +13,11 @@ from kilocam.media.bitstream.aac import (
     split_adts,
 )
 from kilocam.media.bitstream.avc_config import build_avc_config, parse_avc_config
-from kilocam.media.bitstream.bit_reader import BitReader, BitWriter
-from kilocam.media.bitstream.errors import BitsExhausted, BitstreamError
+from kilocam.media.bitstream.bit_reader import BitReader
+from kilocam.media.bitstream.errors import BitstreamError
 from kilocam.media.bitstream.h264_access_unit import is_first_slice, is_idr, is_key, is_leading
 from kilocam.media.bitstream.h264_nal import (
     H264NalKind,
-    escape,
     h264_nal_kind,
     is_picture,
     join_avcc,
@@ -28,8 +27,8 @@ from kilocam.media.bitstream.h264_nal import (
 )
 from kilocam.media.bitstream.h264_player_sps import player_sps
 from kilocam.media.bitstream.h264_pps import H264Pps, parse_h264_pps
-from kilocam.media.bitstream.h264_slice import H264SliceKind, h264_slice_kind, h264_slice_qp
-from kilocam.media.bitstream.h264_sps import H264Sps, H264Vui, parse_h264_sps
+from kilocam.media.bitstream.h264_slice import H264SliceKind
+from kilocam.media.bitstream.h264_sps import H264Sps, parse_h264_sps
 from kilocam.media.bitstream.h265_nal import (
     H265NalKind,
     h265_nal_kind,
@@ -40,14 +39,7 @@ from kilocam.media.bitstream.h265_nal import (
     is_h265_picture,
     is_irap,
 )
-from kilocam.media.bitstream.h265_pps import H265Pps, parse_h265_pps
-from kilocam.media.bitstream.h265_slice import H265SliceHeader, H265SliceKind, parse_h265_slice
-from kilocam.media.bitstream.h265_sps import (
-    H265SliceContext,
-    h265_reorder_frames,
-    parse_h265_slice_context,
-    parse_h265_sps,
-)
+from kilocam.media.bitstream.h265_sps import h265_reorder_frames, parse_h265_sps
 from kilocam.media.bitstream.hvc_config import build_h265_config, parse_h265_config
 from kilocam.media.bitstream.jpeg import jpeg_size, split_jpeg
 from kilocam.media.bitstream.latm import (
@@ -63,29 +55,19 @@ from kilocam.media.bitstream.slice_qp import H264QpReader, H265QpReader
 __all__ = [
     "AudioSpecificConfig",
     "BitReader",
-    "BitWriter",
-    "BitsExhausted",
     "BitstreamError",
     "H264NalKind",
     "H264Pps",
     "H264QpReader",
     "H264SliceKind",
     "H264Sps",
-    "H264Vui",
     "H265NalKind",
-    "H265Pps",
     "H265QpReader",
-    "H265SliceContext",
-    "H265SliceHeader",
-    "H265SliceKind",
     "StreamMuxConfig",
     "build_avc_config",
     "build_h265_config",
     "build_stream_mux",
-    "escape",
     "h264_nal_kind",
-    "h264_slice_kind",
-    "h264_slice_qp",
     "h265_nal_kind",
     "h265_reorder_frames",
     "is_first_slice",
@@ -109,9 +91,6 @@ __all__ = [
     "parse_h264_pps",
     "parse_h264_sps",
     "parse_h265_config",
-    "parse_h265_pps",
-    "parse_h265_slice",
-    "parse_h265_slice_context",
     "parse_h265_sps",
     "parse_mpeg4_layer",
     "parse_stream_mux",

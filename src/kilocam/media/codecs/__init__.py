@@ -64,7 +64,6 @@ from kilocam.media.codecs.pattern_generator import (
     pattern_media,
     resized,
     still_media,
-    write_frame_number,
 )
 from kilocam.media.codecs.samples import (
     AacFormat,
@@ -96,7 +95,6 @@ from kilocam.media.codecs.video_decoder import (
 from kilocam.media.codecs.video_file import (
     FilePicture,
     FileSound,
-    VideoFileInfo,
     VideoFileReader,
     describe_video_file,
     open_video_file,
@@ -153,7 +151,6 @@ __all__ = [
     "TimelapseEncoder",
     "VideoEncoding",
     "VideoFileError",
-    "VideoFileInfo",
     "VideoFileReader",
     "ViewOptions",
     "Waveform",
@@ -192,5 +189,4 @@ __all__ = [
     "still_media",
     "timestamp_at",
     "transcoded_format",
-    "write_frame_number",
 ]

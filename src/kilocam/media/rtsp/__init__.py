@@ -17,7 +17,7 @@ from kilocam.media.rtsp.access_unit_reader import (
 from kilocam.media.rtsp.auth import Authenticator
 from kilocam.media.rtsp.av_sync import SYNC_PERIOD_US, SYNC_WINDOW_US, AvSync, measure_av_sync
 from kilocam.media.rtsp.depacketize import AccessUnit, Depacketizer, RawDepacketizer, UnitKind
-from kilocam.media.rtsp.depacketize_h264 import is_key_start, sprop_parameter_sets
+from kilocam.media.rtsp.depacketize_h264 import sprop_parameter_sets
 from kilocam.media.rtsp.depacketize_h265 import (
     H265_SPROPS,
     h265_parameter_sets,
@@ -47,7 +47,7 @@ from kilocam.media.rtsp.interleaved import (
 from kilocam.media.rtsp.late_teardown import outlives_connection
 from kilocam.media.rtsp.media_setups import TransportRequest
 from kilocam.media.rtsp.messages import NEED_DATA, MessageLimits
-from kilocam.media.rtsp.mikey import SrtpKey, SrtpSuite, build_mikey, parse_key_header
+from kilocam.media.rtsp.mikey import SrtpKey, build_mikey, parse_key_header
 from kilocam.media.rtsp.packet_filter import RTCP, TrackPacketFilter
 from kilocam.media.rtsp.packetize import packetize_aac, packetize_h264, packetize_h265
 from kilocam.media.rtsp.quirks import Quirk
@@ -63,7 +63,7 @@ from kilocam.media.rtsp.rtcp import (
     receiver_report,
 )
 from kilocam.media.rtsp.rtp import RtpPacket, build_rtp, parse_rtp, signed_step
-from kilocam.media.rtsp.sdp import Sdp, SdpMedia, build_sdp, parse_sdp
+from kilocam.media.rtsp.sdp import Sdp, SdpMedia, build_sdp
 from kilocam.media.rtsp.server import RtspServer
 from kilocam.media.rtsp.server_quirks import ServerQuirk
 from kilocam.media.rtsp.server_types import (
@@ -131,7 +131,6 @@ __all__ = [
     "SrtpChannels",
     "SrtpCipher",
     "SrtpKey",
-    "SrtpSuite",
     "TornDown",
     "TrackLike",
     "TrackPacketFilter",
@@ -147,7 +146,6 @@ __all__ = [
     "h265_parameter_sets",
     "has_decoding_order_numbers",
     "has_rtcp_bye",
-    "is_key_start",
     "map_channels",
     "measure_av_sync",
     "outlives_connection",
@@ -157,7 +155,6 @@ __all__ = [
     "packetize_h265",
     "parse_key_header",
     "parse_rtp",
-    "parse_sdp",
     "parse_sender_reports",
     "parse_url",
     "receiver_report",

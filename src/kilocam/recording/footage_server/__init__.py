@@ -6,12 +6,6 @@ Start reading at `protocol.py`, then `server.py`. `network` serves other machine
 
 from kilocam.recording.footage_server.camera_follower import CameraFollower, FollowPieces
 from kilocam.recording.footage_server.client import FootageClient, UnsealedFileClient
-from kilocam.recording.footage_server.errors import (
-    FootageServerError,
-    InvalidResponseError,
-    RecorderUnreachableError,
-    RequestRefusedError,
-)
 from kilocam.recording.footage_server.server import FootageServer, ServedLog
 
 __all__ = [
@@ -19,10 +13,6 @@ __all__ = [
     "FollowPieces",
     "FootageClient",
     "FootageServer",
-    "FootageServerError",
-    "InvalidResponseError",
-    "RecorderUnreachableError",
-    "RequestRefusedError",
     "ServedLog",
     "UnsealedFileClient",
 ]

@@ -8,9 +8,22 @@ at `log_writer.py` for writing, `read/archive.py` for reading, `format.py` for b
 from kilocam.recording.log.disk_identity import DiskIdentities
 from kilocam.recording.log.encryption import NO_KEYS, RecordCipher
 from kilocam.recording.log.errors import FootageAway, FootageLocked, FormatError, LogError
-from kilocam.recording.log.file_names import OldestFootage, list_names, log_files, prepare_paths
-from kilocam.recording.log.gop_tracker import GopSink, LogPosition
-from kilocam.recording.log.index import IndexEntry
+from kilocam.recording.log.file_names import (
+    FileName,
+    OldestFootage,
+    list_names,
+    log_files,
+    parse_name,
+    prepare_paths,
+)
+from kilocam.recording.log.gop_tracker import (
+    MAX_GOP_US,
+    MAX_PLAYED_GOP_US,
+    GopSink,
+    GopTracker,
+    LogPosition,
+)
+from kilocam.recording.log.index import JITTER_TOLERANCE_US, IndexEntry
 from kilocam.recording.log.late_writer import LateFootageWriter
 from kilocam.recording.log.log_writer import LogWriter
 from kilocam.recording.log.maintain.footage_transfer import (
@@ -20,11 +33,7 @@ from kilocam.recording.log.maintain.footage_transfer import (
     tolerated_ahead_us,
 )
 from kilocam.recording.log.maintain.retention_clock import BootTimeClock, RetentionClock
-from kilocam.recording.log.maintain.retention_policy import (
-    EventTimes,
-    RetentionPolicy,
-    plan_rewrite,
-)
+from kilocam.recording.log.maintain.retention_policy import EventTimes, RetentionPolicy
 from kilocam.recording.log.maintain.rewrite import origin_of, read_contents, rewrite_file
 from kilocam.recording.log.maintain.storage_usage import StorageUsage
 from kilocam.recording.log.maintain.thinner import Thinner
@@ -48,7 +57,10 @@ from kilocam.recording.log.unsealed_files import (
 )
 
 __all__ = [
+    "JITTER_TOLERANCE_US",
     "MAX_CLOCK_AHEAD_US",
+    "MAX_GOP_US",
+    "MAX_PLAYED_GOP_US",
     "NO_KEYS",
     "Archive",
     "BootTimeClock",
@@ -57,12 +69,14 @@ __all__ = [
     "DiskIdentities",
     "DiskStatus",
     "EventTimes",
+    "FileName",
     "FileOk",
     "FootageAway",
     "FootageImporter",
     "FootageLocked",
     "FormatError",
     "GopSink",
+    "GopTracker",
     "IndexEntry",
     "LateFootageWriter",
     "LogError",
@@ -88,7 +102,7 @@ __all__ = [
     "list_records",
     "log_files",
     "origin_of",
-    "plan_rewrite",
+    "parse_name",
     "prepare_paths",
     "read_contents",
     "replay",

@@ -4,9 +4,9 @@ Import this package only if `storage.cold` is set. Start reading at `service.py`
 `footage.py` for reading, `catalogue/format.py` for objects. Only `bucket.py` uses the S3 client.
 """
 
-from kilocam.recording.object_store.bucket import Bucket, ObjectInfo
+from kilocam.recording.object_store.bucket import Bucket
 from kilocam.recording.object_store.catalogue.reader import CatalogueReader
-from kilocam.recording.object_store.errors import ObjectChanged, ObjectMissing, ObjectStoreError
+from kilocam.recording.object_store.errors import ObjectStoreError
 from kilocam.recording.object_store.expiry import Thinning
 from kilocam.recording.object_store.footage import StoredFootage
 from kilocam.recording.object_store.service import StoreMachine, StoreService
@@ -16,9 +16,6 @@ from kilocam.recording.object_store.verify import StoreVerifier
 __all__ = [
     "Bucket",
     "CatalogueReader",
-    "ObjectChanged",
-    "ObjectInfo",
-    "ObjectMissing",
     "ObjectStoreError",
     "StoreMachine",
     "StoreService",

@@ -7,8 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 from kilocam.core import Clock
-from kilocam.recording.log import FormatError
-from kilocam.recording.log.file_names import FileName
+from kilocam.recording.log import FileName, FormatError
 from kilocam.recording.log.format import RecordKind
 from kilocam.recording.log.index import entry_of
 from kilocam.recording.log.read.erased import is_erased

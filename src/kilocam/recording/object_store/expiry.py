@@ -11,18 +11,15 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from kilocam.core import CameraKey
+from kilocam.core import DAY_US, CameraKey
 from kilocam.core.types.retention_rule import FootageParts
-from kilocam.core.units import DAY_US
-from kilocam.recording.log import FormatError
-from kilocam.recording.log.file_names import FileName, parse_name
+from kilocam.recording.log import FileName, FormatError, origin_of, parse_name, read_contents
 from kilocam.recording.log.maintain.retention_policy import (
     EventTimeSource,
     RetentionPolicy,
     RewritePlan,
     plan_rewrite,
 )
-from kilocam.recording.log.maintain.rewrite import origin_of, read_contents
 from kilocam.recording.object_store.bucket import Bucket
 from kilocam.recording.object_store.catalogue.describe import describe
 from kilocam.recording.object_store.catalogue.format import (

@@ -4,12 +4,7 @@ import logging
 import threading
 from collections.abc import Mapping
 
-from kilocam.core import Clock
-from kilocam.core.units import (
-    HOUR_US,
-    format_size,
-    format_time,
-)
+from kilocam.core import HOUR_US, Clock, format_size, format_time
 from kilocam.recording.object_store.local_files import Backlog, Loss
 
 _SLOW_US = HOUR_US // 6

@@ -9,9 +9,8 @@ from dataclasses import dataclass, field
 from operator import attrgetter
 from pathlib import Path
 
-from kilocam.core import Clock
+from kilocam.core import Clock, format_time
 from kilocam.core.files import write_atomic
-from kilocam.core.units import format_time
 from kilocam.recording.log.copy_marks import add_mark, list_marks, remove_mark
 from kilocam.recording.log.file_names import FileName
 from kilocam.recording.log.read.erased import has_erased

@@ -13,13 +13,10 @@ from dataclasses import dataclass
 from itertools import filterfalse, islice
 from pathlib import Path
 
-from kilocam.core import Clock
+from kilocam.core import HOUR_US, Clock
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import StorageSettings
-from kilocam.core.units import HOUR_US
-from kilocam.recording.log import RetentionClock
-from kilocam.recording.log.file_names import FileName
-from kilocam.recording.log.maintain.retention_policy import RetentionPolicy
+from kilocam.recording.log import FileName, RetentionClock, RetentionPolicy
 from kilocam.recording.object_store.bucket import Bucket
 from kilocam.recording.object_store.catalogue.format import FOOTAGE, ROOTS, PageRef, Root
 from kilocam.recording.object_store.catalogue.heads import PageHeads

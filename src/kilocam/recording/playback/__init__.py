@@ -6,7 +6,6 @@ Start reading at `service.py`, then `segmenter.py`. docs/design/playback.md give
 """
 
 from kilocam.media.codecs import UNALTERED_VIEW, ViewOptions
-from kilocam.recording.playback.access_units import TimedAccessUnitReader
 from kilocam.recording.playback.clip import clip
 from kilocam.recording.playback.clip_file import ClipFile
 from kilocam.recording.playback.errors import (
@@ -27,8 +26,6 @@ from kilocam.recording.playback.hls import CONTENT_TYPE, playlist
 from kilocam.recording.playback.live_broadcaster import LiveBroadcaster
 from kilocam.recording.playback.live_fragments import LiveFragment, LiveInit, LiveMessage
 from kilocam.recording.playback.playable_tracks import playable_tracks
-from kilocam.recording.playback.segment_muxer import SegmentMuxer, init_name, make_init
-from kilocam.recording.playback.segmenter import Segment, SegmentName, SegmentPlan
 from kilocam.recording.playback.service import (
     UNMASKED_VIEW,
     ClipStream,
@@ -36,7 +33,12 @@ from kilocam.recording.playback.service import (
     Playback,
     masked_view,
 )
-from kilocam.recording.playback.signed_urls import MediaUrlKeys, sign_media_url, verify_media_url
+from kilocam.recording.playback.signed_urls import (
+    MEDIA_PATH,
+    MediaUrlKeys,
+    sign_media_url,
+    verify_media_url,
+)
 from kilocam.recording.playback.snapshot import first_picture, snapshot
 from kilocam.recording.playback.timeline import FootageTimeline, footage
 from kilocam.recording.playback.webrtc_sessions import AccessCheck
@@ -44,6 +46,7 @@ from kilocam.recording.playback.worker_threads import PlaybackLimits
 
 __all__ = [
     "CONTENT_TYPE",
+    "MEDIA_PATH",
     "UNALTERED_VIEW",
     "UNMASKED_VIEW",
     "AccessCheck",
@@ -72,18 +75,11 @@ __all__ = [
     "Playback",
     "PlaybackError",
     "PlaybackLimits",
-    "Segment",
-    "SegmentMuxer",
-    "SegmentName",
-    "SegmentPlan",
-    "TimedAccessUnitReader",
     "ViewOptions",
     "clip",
     "export",
     "first_picture",
     "footage",
-    "init_name",
-    "make_init",
     "masked_view",
     "playable_tracks",
     "playlist",

@@ -20,8 +20,7 @@ from kilocam.media.codecs import (
     transcoded_format,
 )
 from kilocam.media.rtsp import AccessUnit, AccessUnitReader
-from kilocam.recording.log import PieceRef
-from kilocam.recording.log.gop_tracker import MAX_PLAYED_GOP_US
+from kilocam.recording.log import MAX_PLAYED_GOP_US, PieceRef
 from kilocam.recording.playback.audio_formats import AudioUse
 from kilocam.recording.playback.errors import NotPlayable
 from kilocam.recording.playback.footage_source import MAX_JITTER_US, FootageSource, has_break

@@ -12,8 +12,7 @@ from contextlib import aclosing
 from types import TracebackType
 from typing import Self
 
-from kilocam.core import CameraKey, KilocamError
-from kilocam.core.units import SECOND_US
+from kilocam.core import SECOND_US, CameraKey, KilocamError
 from kilocam.media.codecs import UNALTERED_VIEW, ViewOptions
 from kilocam.recording.playback.av_sync_cache import AvSyncCache
 from kilocam.recording.playback.browser_transcoding import TranscoderPool

@@ -13,10 +13,9 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import ParamSpec, TypeVar
 
-from kilocam.core import CameraKey, Clock, Span, SystemClock, format_time
+from kilocam.core import HOUR_US, MINUTE_US, CameraKey, Clock, Span, SystemClock, format_time
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import Box
-from kilocam.core.units import HOUR_US, MINUTE_US
 from kilocam.media.codecs import (
     UNALTERED_VIEW,
     DecoderFactory,

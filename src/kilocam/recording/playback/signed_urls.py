@@ -10,8 +10,7 @@ import hmac
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from kilocam.core import format_time
-from kilocam.core.units import HOUR_US
+from kilocam.core import HOUR_US, format_time
 from kilocam.recording.playback.errors import MediaUrlRefused
 
 MEDIA_PATH = "/v1/media/"

@@ -2,9 +2,7 @@
 
 from dataclasses import dataclass
 
-from kilocam.core import CameraKey, Gap, GapCause, Span, merge_spans
-from kilocam.core.types.footage import MAX_PAUSE_US
-from kilocam.core.units import DAY_US
+from kilocam.core import DAY_US, MAX_PAUSE_US, CameraKey, Gap, GapCause, Span, merge_spans
 from kilocam.recording.playback.errors import NoFootage
 from kilocam.recording.playback.footage_source import MAX_JITTER_US, FootageSource
 

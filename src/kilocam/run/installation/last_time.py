@@ -10,12 +10,11 @@ import logging
 from contextlib import suppress
 from pathlib import Path
 
-from kilocam.core import RetryDelay, format_time, now_us
+from kilocam.core import MINUTE_US, SECOND_US, RetryDelay, format_time, now_us
 from kilocam.core.clock import ClockShift, clock_shift_us, machine_time_us, uptime_us
 from kilocam.core.failures import LastingFailure
 from kilocam.core.files import write_atomic
 from kilocam.core.machine.kernel_clock import boot_id, synchronised_time_us
-from kilocam.core.units import MINUTE_US, SECOND_US
 
 EARLIEST_US = 1_767_225_600 * SECOND_US
 """The start of 2026, for a first run: this code did not exist before."""

@@ -18,8 +18,7 @@ from kilocam.cameras.exchange.assignment_file import (
     write_assignment,
 )
 from kilocam.cameras.exchange.card_ledgers import delete_other_ledgers
-from kilocam.core import CameraKey
-from kilocam.core.ids import PARTITIONS
+from kilocam.core import PARTITIONS, CameraKey
 from kilocam.core.machine.demand import HIGH_LOAD
 from kilocam.core.machine.limits import CAMERAS_PER_RECORDER
 from kilocam.fleet import AddressCipher

@@ -18,8 +18,7 @@ from pathlib import Path
 from kilocam.core import KilocamError
 from kilocam.core.network.stream_server import StreamServer
 from kilocam.events.retention.rule_file import RetentionRuleFile
-from kilocam.fleet import FleetConflict, InvalidFleetRequest
-from kilocam.fleet.site_cameras import SiteCameraNames
+from kilocam.fleet import FleetConflict, InvalidFleetRequest, SiteCameraNames
 from kilocam.recording.footage_server.errors import FootageServerError
 from kilocam.recording.footage_server.network import RemoteMachine
 from kilocam.recording.footage_server.network.frames import PREFIX, Frame, read_frame

@@ -10,18 +10,16 @@ from functools import partial
 from pathlib import Path
 
 from kilocam.cameras.exchange.assignment_file import read_assignment
-from kilocam.core import ConfigError, RetryDelay
+from kilocam.core import ConfigError, RetryDelay, format_size
 from kilocam.core.background import start_in_thread, wait_for_event
 from kilocam.core.database import ControlDatabase, PoolLimits, TenantDatabase
 from kilocam.core.metrics import Metrics
-from kilocam.core.units import format_size
 from kilocam.events.retention.event_times import DatabaseEventTimes
 from kilocam.events.retention.rule_file import RetentionRuleFile
 from kilocam.events.retention.store_tasks import StoreTasks
 from kilocam.fleet import AddressCipher, DocumentStore
 from kilocam.media.rtsp.frame_cutter import RtpFrameCutter
-from kilocam.recording.log import BootTimeClock, RetentionPolicy
-from kilocam.recording.log.maintain.rewrite import rewrite_file
+from kilocam.recording.log import BootTimeClock, RetentionPolicy, rewrite_file
 from kilocam.recording.object_store import StoreMachine, StoreService, Thinning
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.run.supervisor.role_process import RoleProcess

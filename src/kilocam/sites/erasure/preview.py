@@ -7,9 +7,8 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.alerts.outputs import OutputStatusReader
-from kilocam.core import CameraKey, format_time
+from kilocam.core import SECOND_US, CameraKey, format_time
 from kilocam.core.types.api_model import ApiModel
-from kilocam.core.units import SECOND_US
 from kilocam.events.retention.erased_rows.tables import RowEraser
 from kilocam.events.retention.erasure_orders import HoldingCase, list_cases
 from kilocam.recording.playback import Playback

@@ -10,8 +10,7 @@ from uuid import UUID
 
 from pydantic import Field, StringConstraints
 
-from kilocam.core import KilocamError, RetryDelay, check_id
-from kilocam.core.errors import skip_partial_outage
+from kilocam.core import KilocamError, RetryDelay, check_id, skip_partial_outage
 from kilocam.core.operations import OperationState
 from kilocam.events.retention.erasure_orders import ErasureOrder, HoldingCase
 from kilocam.fleet import Principal, Role, SiteCameras

@@ -12,8 +12,7 @@ from uuid import UUID
 from pydantic import BaseModel, Field
 from pydantic_core import to_json
 
-from kilocam.core import RetryDelay, format_time, now_us
-from kilocam.core.errors import skip_partial_outage
+from kilocam.core import SECOND_US, RetryDelay, format_time, now_us, skip_partial_outage
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.machine_list import KnownMachine
 from kilocam.core.operations import (
@@ -27,7 +26,6 @@ from kilocam.core.operations import (
 from kilocam.core.settings import EdgeSettings
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.operation_kinds import ERASE_KIND
-from kilocam.core.units import SECOND_US
 from kilocam.events.retention.erased_rows.events import (
     FIRST_EVENT,
     EventCursor,
@@ -39,10 +37,9 @@ from kilocam.events.retention.erased_rows.tables import (
 )
 from kilocam.events.retention.erasure_orders import ErasureOrder, list_cases, refuse_if_held
 from kilocam.events.retention.erasures import add_erasure, erasure_progress, list_erasures
-from kilocam.fleet import AuditEntry, DocumentStore
+from kilocam.fleet import AuditEntry, DocumentStore, put_document
 from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.audit_log import insert_audit_entry
-from kilocam.fleet.documents import put_document
 from kilocam.recording.evidence import ClipFiles
 from kilocam.recording.types.erasures import Erasure, ErasureList
 from kilocam.sites.erasure.preview import EventCounts, LocalPreview, UnreachableCopies

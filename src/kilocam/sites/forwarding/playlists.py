@@ -6,8 +6,7 @@ viewer's masks here. So nobody uses a site's connection without a playlist from 
 
 import re
 
-from kilocam.core import CameraKey, now_us
-from kilocam.core.units import DAY_US
+from kilocam.core import DAY_US, CameraKey, now_us
 from kilocam.recording.playback import MediaUrlKeys
 from kilocam.recording.playback.signed_urls import (
     MEDIA_PATH,

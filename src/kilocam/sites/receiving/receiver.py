@@ -14,25 +14,23 @@ from typing import Protocol
 from uuid import UUID
 
 from kilocam.alerts.outputs.home_assistant.site_states import ReportedStates
-from kilocam.core import now_us
+from kilocam.core import DAY_US, now_us
 from kilocam.core.types.api_model import Nothing
 from kilocam.core.types.reported_status import (
     IMPORTED_REASON,
     IMPORTED_STATE,
     ReportedCameraStatus,
 )
-from kilocam.core.units import DAY_US
 from kilocam.events import HourlyWindowCount, SiteEvent, SiteEventStore
 from kilocam.events.imported_ranges import ImportedRange
 from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.events.kinds.event_attributes import ATTRIBUTES
 from kilocam.events.public_event import SiteEventIn
-from kilocam.fleet import SiteCameras
+from kilocam.fleet import SiteCameraNames, SiteCameras
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
-from kilocam.fleet.site_cameras import SiteCameraNames
 from kilocam.recording.log import tolerated_ahead_us
 from kilocam.sites.link_health import note_clock
 from kilocam.sites.receiving.sharing import SiteCameraStatuses, SiteSharing, SiteTurn

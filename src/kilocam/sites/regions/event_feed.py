@@ -15,9 +15,8 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.core import ConfigError, KilocamError, check_id, now_us
+from kilocam.core import MINUTE_US, ConfigError, KilocamError, check_id, now_us
 from kilocam.core.background import cancel_tasks
-from kilocam.core.units import MINUTE_US
 from kilocam.events import (
     ChangeCursor,
     ChangeFeed,

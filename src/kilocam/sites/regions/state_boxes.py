@@ -6,15 +6,13 @@ from contextlib import suppress
 from dataclasses import replace
 
 from kilocam.ask.reads.local_reads import load_visible_boxes
-from kilocam.core import KilocamError, SystemClock
+from kilocam.core import MINUTE_US, KilocamError, SystemClock
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import Nothing
-from kilocam.core.units import MINUTE_US
 from kilocam.events.kinds.state_boxes import PresentState, StateBox
 from kilocam.events.state_boxes.store import StateBoxStore
-from kilocam.fleet import Fleet
+from kilocam.fleet import Document, Fleet
 from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.documents import Document
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.site_setups import SiteSetups

@@ -16,11 +16,11 @@ from kilocam.media.rtsp import (
     Handshake,
     LocalProtocolError,
     RemoteProtocolError,
-    parse_sdp,
     parse_url,
 )
 from kilocam.media.rtsp.auth import parse_challenges
 from kilocam.media.rtsp.messages import MessageLimits, MessageReader
+from kilocam.media.rtsp.sdp import parse_sdp
 from kilocam.media.rtsp.transport import parse_session, read_transport
 
 SEEDS = [path.read_bytes() for path in sorted((Path(__file__).parent / "corpus").iterdir())]

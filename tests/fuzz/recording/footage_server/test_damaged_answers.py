@@ -6,7 +6,7 @@ from pathlib import Path
 
 from tests.fakes.pieces import GATE
 
-from kilocam.recording.footage_server import FootageServerError
+from kilocam.recording.footage_server.errors import FootageServerError
 from kilocam.recording.footage_server.network import frames
 from kilocam.recording.footage_server.network.footage_map import FootageMap, HeldFootage
 from kilocam.recording.footage_server.protocol import decode_line

@@ -24,8 +24,9 @@ from kilocam.events.kinds.reported_events import FaultVerdict
 from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.fleet import SYSTEM, Principal, Role
 from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.machines import MachineState, MachineStates
+from kilocam.fleet.machines import MachineState
 from kilocam.fleet.machines.admin import MachineAdmin
+from kilocam.fleet.machines.states import MachineStates
 from kilocam.run.roles.api.health_overview import build_health
 
 pytestmark = pytest.mark.asyncio

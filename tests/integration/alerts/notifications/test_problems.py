@@ -31,8 +31,9 @@ from kilocam.alerts.notifications.stored_rules import StoredRules
 from kilocam.core import now_us
 from kilocam.fleet import FleetUnavailable
 from kilocam.fleet.accounts import user_id
-from kilocam.fleet.machines import MachineState, MachineStates
+from kilocam.fleet.machines import MachineState
 from kilocam.fleet.machines.admin import MachineAdmin
+from kilocam.fleet.machines.states import MachineStates
 
 pytestmark = pytest.mark.asyncio
 STORE = HealthFinding(

@@ -4,13 +4,9 @@ import pytest
 from tests.fakes.memory_output import outgoing
 from tests.integration.alerts.outputs.conftest import OutputsFixture
 
-from kilocam.alerts.outputs import (
-    CursorConflict,
-    OutputCursor,
-    OutputCursorStore,
-    OutputStatusReader,
-)
-from kilocam.alerts.outputs.cursors import make_dead_letter
+from kilocam.alerts.outputs import OutputCursorStore, OutputStatusReader
+from kilocam.alerts.outputs.cursors import OutputCursor, make_dead_letter
+from kilocam.alerts.outputs.errors import CursorConflict
 
 pytestmark = pytest.mark.asyncio
 

@@ -12,7 +12,8 @@ from tests.fakes.memory_output import outgoing
 from tests.fakes.smtp_server import make_tls_contexts
 from tests.integration.alerts.outputs.conftest import OutputsFixture, caught_up, running, until
 
-from kilocam.alerts.outputs import OutputRefused, OutputUnavailable
+from kilocam.alerts.outputs import OutputUnavailable
+from kilocam.alerts.outputs.errors import OutputRefused
 from kilocam.alerts.outputs.kafka import KafkaOutput
 from kilocam.core.settings import StreamSettings
 from kilocam.events import ChangeCursor

@@ -13,7 +13,8 @@ from tests.fakes.memory_output import outgoing
 from tests.integration.alerts.outputs.conftest import caught_up, running, until
 from tests.integration.alerts.outputs.test_mqtt import at
 
-from kilocam.alerts.outputs import OutputError, OutputRefused, OutputUnavailable
+from kilocam.alerts.outputs import OutputUnavailable
+from kilocam.alerts.outputs.errors import OutputError, OutputRefused
 from kilocam.alerts.outputs.mqtt import MqttOutput
 from kilocam.core.failures import current_failures
 from kilocam.core.settings import StreamSettings

@@ -15,8 +15,9 @@ from tests.fakes.llm_server import Act, ModelServer, answers, hangs_up, keeps_si
 from tests.fakes.memory_output import outgoing
 from tests.integration.alerts.outputs.conftest import OutputsFixture, caught_up, running, until
 
-from kilocam.alerts.outputs import OutputRefused, OutputStatusReader, OutputUnavailable
+from kilocam.alerts.outputs import OutputStatusReader, OutputUnavailable
 from kilocam.alerts.outputs.delivery import MAX_TRIES
+from kilocam.alerts.outputs.errors import OutputRefused
 from kilocam.alerts.outputs.webhook import WebhookOutput
 from kilocam.core.settings import StreamSettings
 from kilocam.events import EventFilter

@@ -21,13 +21,8 @@ from tests.integration.cameras.ingest.test_transports import (
     url_of,
 )
 
-from kilocam.cameras.ingest import (
-    CertificatePins,
-    ConnectFailed,
-    TcpDialler,
-    connect,
-    connect_camera,
-)
+from kilocam.cameras.ingest import CertificatePins, ConnectFailed, TcpDialler, connect
+from kilocam.cameras.ingest.gstreamer_source import connect_camera
 from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, SimulatedTransports, Simulator
 from kilocam.core.types.camera_options import Transport
 from kilocam.media.codecs import GStreamerPipelines

@@ -23,15 +23,8 @@ from testlib.ports import free_port
 from testlib.requirements import require
 from tests.fakes.memory_sink import MemoryPieceSink
 
-from kilocam.cameras.ingest import (
-    CameraSpec,
-    ConnectFailed,
-    ConnectionManager,
-    TcpDialler,
-    connect,
-    connect_camera,
-)
-from kilocam.cameras.ingest.gstreamer_source import gstreamer_pipeline_for
+from kilocam.cameras.ingest import CameraSpec, ConnectFailed, ConnectionManager, TcpDialler, connect
+from kilocam.cameras.ingest.gstreamer_source import connect_camera, gstreamer_pipeline_for
 from kilocam.cameras.recorders.camera_status_writer import CameraStatusWriter
 from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
 from kilocam.core import (

@@ -12,7 +12,8 @@ from tests.integration.cameras.ingest.test_bad_cameras import Handler, answers, 
 from tests.unit.cameras.ingest.rtp_frames import P, RtpSender
 from tests.unit.media.rtsp.conftest import ANSWERS, SDP
 
-from kilocam.cameras.ingest import ConnectFailed, TcpDialler, TransportChoice, connect
+from kilocam.cameras.ingest import ConnectFailed, TcpDialler, connect
+from kilocam.cameras.ingest.transport.choice import TransportChoice
 from kilocam.cameras.ingest.transport.links import receive
 from kilocam.cameras.ingest.transport.srtp_link import MAX_REJECTED, SrtpLink
 from kilocam.cameras.ingest.transport.tunnels import HttpTunnel

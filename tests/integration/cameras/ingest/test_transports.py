@@ -19,18 +19,18 @@ from kilocam.cameras.ingest import (
     ConnectFailed,
     ConnectionManager,
     TcpDialler,
-    TransportChoice,
     connect,
 )
 from kilocam.cameras.ingest.probe import play_camera
+from kilocam.cameras.ingest.transport.choice import TransportChoice
 from kilocam.cameras.simulate import (
     CameraGroup,
     Faults,
     SimulatedFleet,
     SimulatedTransports,
     Simulator,
-    SrtpMode,
 )
+from kilocam.cameras.simulate.transports import SrtpMode
 from kilocam.core import GapCause, SystemClock
 from kilocam.core.types.camera_options import Transport
 from kilocam.media.codecs import MediaFile, PatternSpec, pattern_media

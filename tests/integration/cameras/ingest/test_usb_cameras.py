@@ -18,7 +18,8 @@ from tests.integration.cameras.ingest.test_gstreamer_source import (
     until_recorded,
 )
 
-from kilocam.cameras.ingest import ConnectFailed, TcpDialler, connect_camera
+from kilocam.cameras.ingest import ConnectFailed, TcpDialler
+from kilocam.cameras.ingest.gstreamer_source import connect_camera
 from kilocam.core import GapCause
 from kilocam.media.bitstream import split_annex_b
 from kilocam.media.codecs import GStreamerPipelines

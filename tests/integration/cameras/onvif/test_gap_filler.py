@@ -35,12 +35,12 @@ from kilocam.recording.log import (
     late_writer,
     list_names,
     log_files,
-    plan_rewrite,
     read_contents,
     rewrite_file,
     verify_files,
 )
 from kilocam.recording.log.maintain.footage_transfer import import_footage
+from kilocam.recording.log.maintain.retention_policy import plan_rewrite
 from kilocam.recording.playback import FootageCache, FootageRange, export
 from kilocam.recording.playback.segment_muxer import init_name, make_init
 from kilocam.recording.types.late_footage import LATE_EPOCH

@@ -12,7 +12,8 @@ from urllib.parse import urlsplit
 import pytest
 from testlib.ledger_queries import expected_packets
 
-from kilocam.cameras.simulate import Ledger, SimulateError
+from kilocam.cameras.simulate import Ledger
+from kilocam.cameras.simulate.errors import SimulateError
 from kilocam.cameras.simulate.run import read_credentials
 from kilocam.media.codecs import PatternSpec, pattern_media
 

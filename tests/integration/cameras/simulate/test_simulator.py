@@ -17,12 +17,12 @@ from kilocam.cameras.simulate import (
     FaultInterval,
     Faults,
     Ledger,
-    ListenError,
-    OfflineMode,
     SimulatedFleet,
     Simulator,
 )
 from kilocam.cameras.simulate.connection import ClientConnection
+from kilocam.cameras.simulate.errors import ListenError
+from kilocam.cameras.simulate.faults import OfflineMode
 from kilocam.media.codecs import MediaFile, PatternSpec, pattern_media
 from kilocam.media.rtsp import (
     NEED_DATA,

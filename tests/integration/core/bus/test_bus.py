@@ -23,8 +23,8 @@ from kilocam.core.bus import (
     KeyValueSynced,
     RevisionConflict,
     StreamPosition,
-    UnencodableMessage,
 )
+from kilocam.core.bus.errors import UnencodableMessage
 from kilocam.core.metrics import MetricsPage
 from kilocam.run.engines.nats import find_server
 

@@ -10,11 +10,9 @@ from tests.fakes.sql_injection import run_as_admin
 from kilocam.core import ConfigError
 from kilocam.core.database import (
     ADMIN,
-    DatabaseAccessDenied,
     DatabaseSecrets,
     DatabaseUnavailable,
     IsolationError,
-    MigrationError,
     SchemaLocation,
     Shard,
     TenantDatabase,
@@ -22,6 +20,7 @@ from kilocam.core.database import (
     bootstrap,
 )
 from kilocam.core.database.credentials import APP, MIGRATE, with_login
+from kilocam.core.database.errors import DatabaseAccessDenied, MigrationError
 from kilocam.core.database.migration_runner import Migration, migrate
 
 pytestmark = pytest.mark.asyncio

@@ -10,7 +10,6 @@ from testlib.postgres import Installation, PostgresServer, open_directory, runni
 from tests.fakes.sql_injection import run_as_admin
 
 from kilocam.core.database import (
-    DatabaseBusy,
     DatabaseError,
     DatabaseUnavailable,
     PoolLimits,
@@ -18,6 +17,7 @@ from kilocam.core.database import (
     StatementTimeout,
     TenantDatabase,
 )
+from kilocam.core.database.errors import DatabaseBusy
 
 pytestmark = pytest.mark.asyncio
 

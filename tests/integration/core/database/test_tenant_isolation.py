@@ -14,8 +14,9 @@ from tests.fakes.sql_injection import (
     run_as_admin,
 )
 
-from kilocam.core.database import DatabaseAccessDenied, IsolationError
+from kilocam.core.database import IsolationError
 from kilocam.core.database.credentials import APP
+from kilocam.core.database.errors import DatabaseAccessDenied
 from kilocam.core.database.tenant_database import TenantProofSigner
 
 pytestmark = pytest.mark.asyncio

@@ -20,7 +20,7 @@ from tests.fakes.picture_searches import FakeEmbedder, PictureSearches
 from tests.fakes.sql_injection import run_as_admin
 from tests.integration.events.conftest import MIGRATIONS, EventsFixture
 
-from kilocam.analysis import Contribution, ObjectEmbedding
+from kilocam.analysis import Contribution
 from kilocam.core import CameraKey
 from kilocam.core.database import ADMIN, bootstrap
 from kilocam.events import (
@@ -33,7 +33,12 @@ from kilocam.events import (
     continue_change_numbers,
     create_partitions,
 )
-from kilocam.events.kinds.analysis_results import EmbeddingOutcome, ResultDeferred, ResultRejected
+from kilocam.events.kinds.analysis_results import (
+    EmbeddingOutcome,
+    ObjectEmbedding,
+    ResultDeferred,
+    ResultRejected,
+)
 
 pytestmark = pytest.mark.asyncio
 YARD = CameraKey("default", "yard")

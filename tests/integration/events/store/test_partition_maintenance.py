@@ -19,10 +19,11 @@ from tests.fakes.picture_searches import PictureSearches
 from tests.fakes.sql_injection import run_as_admin
 from tests.integration.events.conftest import EventsFixture
 
-from kilocam.analysis import EmbeddingOutcome, ObjectEmbedding, event_id
+from kilocam.analysis import EmbeddingOutcome, event_id
 from kilocam.core import CameraKey
 from kilocam.core.failures import current_failures
 from kilocam.events import EventFilter, PartitionMaintenance, SimilarEvent, SimilarityIndex
+from kilocam.events.kinds.analysis_results import ObjectEmbedding
 from kilocam.events.partitions import day_of
 from kilocam.events.store import partition_maintenance
 from kilocam.events.store.partition_maintenance import MIN_INDEXED_VECTORS, index_name

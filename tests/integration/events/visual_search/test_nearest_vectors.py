@@ -10,12 +10,12 @@ from testlib.clock import FakeClock
 from testlib.sample_windows import NOW_US, T0, make_contribution, window_at
 from tests.integration.events.conftest import EventsFixture
 
-from kilocam.analysis import ObjectEmbedding
 from kilocam.core import CameraKey
 from kilocam.core.database import DatabaseError
 from kilocam.core.failures import current_failures
 from kilocam.core.units import DAY_US, HOUR_US, MINUTE_US
 from kilocam.events import EventFilter, SimilarityIndex
+from kilocam.events.kinds.analysis_results import ObjectEmbedding
 from kilocam.events.retention.erasures import add_erasure
 from kilocam.events.visual_search.embeddings import nearest_vectors
 from kilocam.events.visual_search.embeddings.nearest_vectors import NearestVectors

@@ -9,10 +9,10 @@ from testlib.sample_windows import NOW_US, T0, make_contribution, make_result, w
 from tests.fakes.picture_searches import FakeEmbedder, PictureSearches
 from tests.integration.events.conftest import EventsFixture
 
-from kilocam.analysis import ObjectEmbedding
 from kilocam.core import CameraKey
 from kilocam.core.units import DAY_US
 from kilocam.events import EventFilter, SimilarityIndex
+from kilocam.events.kinds.analysis_results import ObjectEmbedding
 from kilocam.events.visual_search.embeddings import missing, same_object
 from kilocam.events.visual_search.embeddings.on_demand import PAUSE_US, UNREADABLE_US
 

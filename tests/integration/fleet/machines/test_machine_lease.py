@@ -9,13 +9,8 @@ from tests.fakes.machines import KEYS, report
 
 from kilocam.core import SystemClock
 from kilocam.core.bus import Bus
-from kilocam.fleet.machines import (
-    MachineConflict,
-    MachineLease,
-    MachineRegistry,
-    describe_machines,
-    give_order,
-)
+from kilocam.fleet.machines import MachineConflict, MachineLease, MachineRegistry, describe_machines
+from kilocam.fleet.machines.orders import give_order
 
 pytestmark = pytest.mark.asyncio
 

@@ -16,13 +16,11 @@ from testlib.clock import FakeClock
 from tests.fakes.pieces import GATE, START_US, YARD, session, stretch
 
 from kilocam.core import CameraKey, ConfigError, Piece, PieceFlag
-from kilocam.recording.footage_server import (
-    FootageClient,
-    FootageServer,
+from kilocam.recording.footage_server import FootageClient, FootageServer, UnsealedFileClient
+from kilocam.recording.footage_server.errors import (
     InvalidResponseError,
     RecorderUnreachableError,
     RequestRefusedError,
-    UnsealedFileClient,
 )
 from kilocam.recording.footage_server.server import MAX_INLINE_ENTRIES
 from kilocam.recording.log import Archive, LogOptions, LogWriter, UnsealedFileList

@@ -10,13 +10,8 @@ from tests.fakes.footage_keys import record_cipher
 from tests.fakes.pieces import GATE, START_US, YARD, session, stretch
 from tests.integration.recording.log.conftest import OpenLog
 
-from kilocam.recording.footage_server import (
-    FootageServer,
-    InvalidResponseError,
-    RequestRefusedError,
-    UnsealedFileClient,
-    protocol,
-)
+from kilocam.recording.footage_server import FootageServer, UnsealedFileClient, protocol
+from kilocam.recording.footage_server.errors import InvalidResponseError, RequestRefusedError
 from kilocam.recording.log import Archive, LogOptions, LogWriter
 from kilocam.recording.log.read.batch_reader import BatchReader
 

@@ -9,7 +9,8 @@ from testlib.s3_proxy import S3Proxy
 
 from kilocam.cli.doctor_store import examine_store
 from kilocam.core.settings import StorageSettings
-from kilocam.recording.object_store import Bucket, ObjectChanged, ObjectMissing, ObjectStoreError
+from kilocam.recording.object_store import Bucket, ObjectStoreError
+from kilocam.recording.object_store.errors import ObjectChanged, ObjectMissing
 
 
 def through(server: S3Server, port: int, timeout_s: float = 30) -> Bucket:

@@ -13,7 +13,8 @@ from kilocam.cli.doctor_store import examine_store
 from kilocam.core.settings import StorageSettings
 from kilocam.recording.evidence import BucketClips, ClipCopies, ClipUnavailable, clip_stores
 from kilocam.recording.log import Archive
-from kilocam.recording.object_store import Bucket, ObjectChanged, ObjectStoreError, bucket, trial
+from kilocam.recording.object_store import Bucket, ObjectStoreError, bucket, trial
+from kilocam.recording.object_store.errors import ObjectChanged
 
 
 @pytest.fixture(autouse=True)

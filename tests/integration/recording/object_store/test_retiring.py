@@ -11,13 +11,8 @@ from tests.fakes.stored_site import CopyingMachine
 
 from kilocam.cli.api_client import ApiClient, ServerError
 from kilocam.cli.commands import machine as commands
-from kilocam.fleet.machines import (
-    MachineConflict,
-    MachineState,
-    UncopiedFootage,
-    describe_machines,
-    give_order,
-)
+from kilocam.fleet.machines import MachineConflict, MachineState, UncopiedFootage, describe_machines
+from kilocam.fleet.machines.orders import give_order
 from kilocam.fleet.machines.records import MachineOrder
 from kilocam.recording.log import list_names, log_files
 from kilocam.recording.machines.uncopied_files import UncopiedFiles

@@ -11,7 +11,8 @@ from testlib.footage import GATE, T0, FootageSpec, open_log, write_footage
 from kilocam.core import CameraSession, Gap, Piece, PieceFlag
 from kilocam.media.rtsp import frame
 from kilocam.recording.log import Archive, LogWriter
-from kilocam.recording.playback import FootageCache, TimedAccessUnitReader
+from kilocam.recording.playback import FootageCache
+from kilocam.recording.playback.access_units import TimedAccessUnitReader
 
 _BREAK = PieceFlag.DISCONTINUITY | PieceFlag.LOST
 _SPEC = FootageSpec(seconds=20, piece_s=0.2)

@@ -11,15 +11,10 @@ from tests.fakes.source_buffer import SourceBuffer, boxes
 
 from kilocam.media.bitstream import parse_avc_config, parse_h264_sps
 from kilocam.recording.log import Archive
-from kilocam.recording.playback import (
-    FootageCache,
-    NoSuchSegment,
-    Segment,
-    SegmentName,
-    init_name,
-    make_init,
-)
+from kilocam.recording.playback import FootageCache, NoSuchSegment
 from kilocam.recording.playback.playable_tracks import VIDEO_TRACK_ID
+from kilocam.recording.playback.segment_muxer import init_name, make_init
+from kilocam.recording.playback.segmenter import Segment, SegmentName
 
 LATER = at(10_000)
 

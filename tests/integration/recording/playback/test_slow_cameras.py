@@ -40,17 +40,9 @@ from kilocam.recording.log import (
 )
 from kilocam.recording.log.encryption import NO_KEYS, RecordCipher
 from kilocam.recording.log.gop_tracker import GopTracker
-from kilocam.recording.playback import (
-    FootageCache,
-    FootageRange,
-    clip,
-    export,
-    footage,
-    init_name,
-    make_init,
-    snapshot,
-)
+from kilocam.recording.playback import FootageCache, FootageRange, clip, export, footage, snapshot
 from kilocam.recording.playback.live_muxer import LiveMuxer, LiveSamples
+from kilocam.recording.playback.segment_muxer import init_name, make_init
 from kilocam.recording.playback.timeline import newest_moment
 
 KEY = CameraKey("default", "c")

@@ -9,8 +9,9 @@ from tests.fakes.playable_log import PlayableLog, at, store_playable_log
 from tests.integration.recording.playback.test_mp4_files import numbers_in
 
 from kilocam.media.codecs import UNALTERED_VIEW, ViewOptions
-from kilocam.recording.playback import Busy, FootageRange, SegmentMuxer, clip, init_name, make_init
+from kilocam.recording.playback import Busy, FootageRange, clip
 from kilocam.recording.playback.browser_transcoding import TranscoderPool
+from kilocam.recording.playback.segment_muxer import SegmentMuxer, init_name, make_init
 
 LOW = ViewOptions(low=True)
 LATER = at(10_000)

@@ -21,13 +21,8 @@ from kilocam.cameras.ingest.activity.jpeg import JpegKeyFrames
 from kilocam.cameras.ingest.activity.mpeg4 import Mpeg4ActivityMeter
 from kilocam.cameras.ingest.packet_scanner import PieceScanner
 from kilocam.media.bitstream import split_annex_b
-from kilocam.media.rtsp import (
-    TrackPacketFilter,
-    frame,
-    is_key_start,
-    packetize_h264,
-    packetize_h265,
-)
+from kilocam.media.rtsp import TrackPacketFilter, frame, packetize_h264, packetize_h265
+from kilocam.media.rtsp.depacketize_h264 import is_key_start
 
 pytestmark = needs_compiled_loop
 

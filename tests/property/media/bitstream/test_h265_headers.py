@@ -11,15 +11,12 @@ from typing import Any
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kilocam.media.bitstream import (
-    BitWriter,
-    H265QpReader,
-    H265SliceKind,
-    escape,
-    parse_h265_pps,
-    parse_h265_slice,
-    parse_h265_slice_context,
-)
+from kilocam.media.bitstream import H265QpReader
+from kilocam.media.bitstream.bit_reader import BitWriter
+from kilocam.media.bitstream.h264_nal import escape
+from kilocam.media.bitstream.h265_pps import parse_h265_pps
+from kilocam.media.bitstream.h265_slice import H265SliceKind, parse_h265_slice
+from kilocam.media.bitstream.h265_sps import parse_h265_slice_context
 
 Pictures = list[tuple[int, bool]]
 """Order relative to the current one, used by it; earlier ones first, the nearest of each first."""

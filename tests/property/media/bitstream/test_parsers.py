@@ -12,14 +12,10 @@ from kilocam.media.bitstream import (
     AudioSpecificConfig,
     BitReader,
     BitstreamError,
-    BitWriter,
     H264QpReader,
     H265QpReader,
     build_avc_config,
     build_h265_config,
-    escape,
-    h264_slice_kind,
-    h264_slice_qp,
     is_key,
     join_avcc,
     opus_samples,
@@ -29,15 +25,18 @@ from kilocam.media.bitstream import (
     parse_h264_pps,
     parse_h264_sps,
     parse_h265_config,
-    parse_h265_pps,
-    parse_h265_slice,
-    parse_h265_slice_context,
     parse_h265_sps,
     split_adts,
     split_annex_b,
     split_avcc,
     unescape,
 )
+from kilocam.media.bitstream.bit_reader import BitWriter
+from kilocam.media.bitstream.h264_nal import escape
+from kilocam.media.bitstream.h264_slice import h264_slice_kind, h264_slice_qp
+from kilocam.media.bitstream.h265_pps import parse_h265_pps
+from kilocam.media.bitstream.h265_slice import parse_h265_slice
+from kilocam.media.bitstream.h265_sps import parse_h265_slice_context
 
 CORPUS = Path(__file__).parents[3] / "fuzz/media/bitstream" / "corpus"
 SEEDS = [path.read_bytes() for path in sorted(CORPUS.iterdir())]

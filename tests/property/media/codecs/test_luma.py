@@ -6,7 +6,9 @@ import numpy as np
 import pytest
 from tests.fakes.key_frames import as_sample, encode_key_frame, needs_compiled_luma, random_picture
 
-from kilocam.media.bitstream import BitReader, BitWriter, escape, unescape
+from kilocam.media.bitstream import BitReader, unescape
+from kilocam.media.bitstream.bit_reader import BitWriter
+from kilocam.media.bitstream.h264_nal import escape
 from kilocam.media.codecs import H265Format, KeyFrameDecoder, decode_luma
 
 pytestmark = needs_compiled_luma

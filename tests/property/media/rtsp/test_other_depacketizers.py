@@ -5,7 +5,7 @@ from itertools import accumulate, pairwise
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kilocam.media.bitstream import BitWriter
+from kilocam.media.bitstream.bit_reader import BitWriter
 from kilocam.media.rtsp.depacketize import G723Depacketizer
 from kilocam.media.rtsp.depacketize_mpeg4 import Mpeg4Depacketizer
 from kilocam.media.rtsp.packetize import packetize_bytes

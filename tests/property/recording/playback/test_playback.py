@@ -12,13 +12,13 @@ from kilocam.recording.playback import (
     MediaUrlKeys,
     MediaUrlRefused,
     NoSuchSegment,
-    SegmentName,
-    make_init,
     sign_media_url,
     verify_media_url,
 )
 from kilocam.recording.playback.playable_tracks import reorder_depth
 from kilocam.recording.playback.sample_builder import VideoSampleBuilder
+from kilocam.recording.playback.segment_muxer import make_init
+from kilocam.recording.playback.segmenter import SegmentName
 
 KEYS = MediaUrlKeys(current="k", keys={"k": b"secret"})
 

@@ -8,7 +8,8 @@ import pytest
 from testlib.clock import FakeClock
 from tests.fakes.memory_output import MemoryCursors, MemoryOutput, MemorySource, away
 
-from kilocam.alerts.outputs import Delivery, OutputCursor, OutputUnavailable
+from kilocam.alerts.outputs import Delivery, OutputUnavailable
+from kilocam.alerts.outputs.cursors import OutputCursor
 from kilocam.alerts.outputs.delivery import LONGEST_RETRY_S, MAX_REFUSED_IN_A_ROW, MAX_TRIES
 
 pytestmark = pytest.mark.asyncio

@@ -18,7 +18,8 @@ from kilocam.cameras.ingest.activity.h265 import H265ActivityMeter
 from kilocam.cameras.ingest.packet_scanner import PieceScanner, ScannedPiece
 from kilocam.core import PieceFlag
 from kilocam.media.bitstream import split_annex_b
-from kilocam.media.rtsp import TrackPacketFilter, frame, is_key_start, packetize_h265
+from kilocam.media.rtsp import TrackPacketFilter, frame, packetize_h265
+from kilocam.media.rtsp.depacketize_h264 import is_key_start
 
 
 def scanner() -> PieceScanner:

@@ -18,7 +18,8 @@ from kilocam.media.codecs import (
     draw_pattern,
     encode_media,
 )
-from kilocam.media.rtsp import AccessUnitReader, SdpMedia, UnitKind, frame, parse_sdp
+from kilocam.media.rtsp import AccessUnitReader, SdpMedia, UnitKind, frame
+from kilocam.media.rtsp.sdp import parse_sdp
 
 SPEC = PatternSpec(width=96, height=64, fps=10, seconds=2, bitrate_kbps=80, key_interval_s=1)
 

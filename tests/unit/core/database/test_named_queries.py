@@ -2,7 +2,8 @@
 
 import pytest
 
-from kilocam.core.database import MigrationError, MigrationPackage
+from kilocam.core.database import MigrationPackage
+from kilocam.core.database.errors import MigrationError
 from kilocam.core.database.migration_runner import Migration, sort_migrations
 from kilocam.core.database.named_queries import insert_fragments, load_queries, parse_queries
 

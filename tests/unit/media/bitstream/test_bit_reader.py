@@ -1,6 +1,8 @@
 import pytest
 
-from kilocam.media.bitstream import BitReader, BitsExhausted, BitstreamError, BitWriter
+from kilocam.media.bitstream import BitReader, BitstreamError
+from kilocam.media.bitstream.bit_reader import BitWriter
+from kilocam.media.bitstream.errors import BitsExhausted
 
 
 def test_codes_match_the_table_of_the_specification() -> None:

@@ -9,8 +9,6 @@ from kilocam.media.bitstream import (
     H264QpReader,
     H264SliceKind,
     h264_nal_kind,
-    h264_slice_kind,
-    h264_slice_qp,
     is_idr,
     is_key,
     is_picture,
@@ -18,6 +16,7 @@ from kilocam.media.bitstream import (
     parse_h264_sps,
     split_annex_b,
 )
+from kilocam.media.bitstream.h264_slice import h264_slice_kind, h264_slice_qp
 
 Packet = tuple[int, int, bool, bytes]
 Encode = Callable[..., list[Packet]]

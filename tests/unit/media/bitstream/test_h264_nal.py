@@ -1,13 +1,7 @@
 import pytest
 
-from kilocam.media.bitstream import (
-    BitstreamError,
-    escape,
-    join_avcc,
-    split_annex_b,
-    split_avcc,
-    unescape,
-)
+from kilocam.media.bitstream import BitstreamError, join_avcc, split_annex_b, split_avcc, unescape
+from kilocam.media.bitstream.h264_nal import escape
 
 A, B, C = b"\x67\x64\x00\x0d", b"\x68\xef", b"\x65\x88\x00\x00\x03\x00\x80"
 

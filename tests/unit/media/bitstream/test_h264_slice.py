@@ -4,18 +4,11 @@ from dataclasses import replace
 
 import pytest
 
-from kilocam.media.bitstream import (
-    BitstreamError,
-    BitWriter,
-    H264Pps,
-    H264QpReader,
-    H264SliceKind,
-    H264Sps,
-    H264Vui,
-    escape,
-    h264_slice_kind,
-    h264_slice_qp,
-)
+from kilocam.media.bitstream import BitstreamError, H264Pps, H264QpReader, H264SliceKind, H264Sps
+from kilocam.media.bitstream.bit_reader import BitWriter
+from kilocam.media.bitstream.h264_nal import escape
+from kilocam.media.bitstream.h264_slice import h264_slice_kind, h264_slice_qp
+from kilocam.media.bitstream.h264_sps import H264Vui
 
 SPS = H264Sps(
     profile=77,

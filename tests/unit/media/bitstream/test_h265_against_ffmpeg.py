@@ -7,14 +7,13 @@ import pytest
 from kilocam.media.bitstream import (
     H265NalKind,
     H265QpReader,
-    H265SliceHeader,
     h265_nal_kind,
     is_h265_picture,
-    parse_h265_pps,
-    parse_h265_slice,
-    parse_h265_slice_context,
     split_annex_b,
 )
+from kilocam.media.bitstream.h265_pps import parse_h265_pps
+from kilocam.media.bitstream.h265_slice import H265SliceHeader, parse_h265_slice
+from kilocam.media.bitstream.h265_sps import parse_h265_slice_context
 
 Packet = tuple[int, int, bool, bytes]
 Encode = Callable[..., list[Packet]]

@@ -6,7 +6,6 @@ import pytest
 
 from kilocam.media.bitstream import (
     BitstreamError,
-    BitWriter,
     build_h265_config,
     h265_nal_kind,
     is_h265_base,
@@ -15,6 +14,7 @@ from kilocam.media.bitstream import (
     parse_h265_config,
     parse_h265_sps,
 )
+from kilocam.media.bitstream.bit_reader import BitWriter
 
 CORPUS = Path(__file__).parents[3] / "fuzz/media/bitstream" / "corpus"
 

@@ -5,18 +5,12 @@ from pathlib import Path
 
 import pytest
 
-from kilocam.media.bitstream import (
-    BitstreamError,
-    BitWriter,
-    H265Pps,
-    H265QpReader,
-    H265SliceContext,
-    H265SliceKind,
-    escape,
-    parse_h265_pps,
-    parse_h265_slice,
-    parse_h265_slice_context,
-)
+from kilocam.media.bitstream import BitstreamError, H265QpReader
+from kilocam.media.bitstream.bit_reader import BitWriter
+from kilocam.media.bitstream.h264_nal import escape
+from kilocam.media.bitstream.h265_pps import H265Pps, parse_h265_pps
+from kilocam.media.bitstream.h265_slice import H265SliceKind, parse_h265_slice
+from kilocam.media.bitstream.h265_sps import H265SliceContext, parse_h265_slice_context
 
 CORPUS = Path(__file__).parents[3] / "fuzz/media/bitstream" / "corpus"
 SPS = (CORPUS / "h265-slices.sps").read_bytes()

@@ -2,15 +2,10 @@
 
 import pytest
 
-from kilocam.media.bitstream import (
-    BitWriter,
-    H264NalKind,
-    escape,
-    parse_h264_pps,
-    parse_h264_sps,
-    player_sps,
-)
+from kilocam.media.bitstream import H264NalKind, parse_h264_pps, parse_h264_sps, player_sps
+from kilocam.media.bitstream.bit_reader import BitWriter
 from kilocam.media.bitstream.errors import BitstreamError
+from kilocam.media.bitstream.h264_nal import escape
 
 
 def _sps(profile: int = 77, level: int = 40, poc_type: int = 0, **fields: int) -> BitWriter:

@@ -3,7 +3,7 @@
 import numpy as np
 
 from kilocam.media.codecs import AudioDecoder, rtp_audio_format
-from kilocam.media.rtsp import parse_sdp
+from kilocam.media.rtsp.sdp import parse_sdp
 
 
 def test_quirk_25_sound_named_pcm_is_little_endian() -> None:

@@ -16,8 +16,8 @@ from kilocam.media.codecs import (
     Sample,
     decode_all,
     h265_format,
-    write_frame_number,
 )
+from kilocam.media.codecs.pattern_generator import write_frame_number
 
 WIDTH, HEIGHT = 192, 100
 

@@ -4,8 +4,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kilocam.media.rtsp import Demultiplexer, parse_rtp, parse_sdp
+from kilocam.media.rtsp import Demultiplexer, parse_rtp
 from kilocam.media.rtsp.back_channel import BackChannelPacketiser, choose_back_channel
+from kilocam.media.rtsp.sdp import parse_sdp
 
 VIDEO = "m=video 0 RTP/AVP 96\na=rtpmap:96 H264/90000\n"
 MICROPHONE = "m=audio 0 RTP/AVP 0\na=control:microphone\n"

@@ -10,8 +10,9 @@ from PIL import Image
 from kilocam.core import Track
 from kilocam.media.bitstream import jpeg_size, split_jpeg
 from kilocam.media.codecs import rtp_picture_format
-from kilocam.media.rtsp import AccessUnit, AccessUnitReader, frame, parse_sdp
+from kilocam.media.rtsp import AccessUnit, AccessUnitReader, frame
 from kilocam.media.rtsp.packetize_jpeg import packetize_jpeg
+from kilocam.media.rtsp.sdp import parse_sdp
 
 
 def picture(width: int = 64, **options: object) -> bytes:

@@ -2,7 +2,8 @@
 
 import pytest
 
-from kilocam.media.bitstream import BitstreamError, BitWriter, parse_stream_mux
+from kilocam.media.bitstream import BitstreamError, parse_stream_mux
+from kilocam.media.bitstream.bit_reader import BitWriter
 from kilocam.media.codecs import AudioDecoder, aac_format_for, rtp_audio_format, silent_frame
 from kilocam.media.rtsp import AccessUnit, UnitKind
 from kilocam.media.rtsp.depacketize_latm import LatmDepacketizer, latm_config

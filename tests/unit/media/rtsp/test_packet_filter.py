@@ -1,6 +1,7 @@
 """Which packets on a track's channel are the track's."""
 
-from kilocam.media.rtsp import TrackPacketFilter, is_key_start
+from kilocam.media.rtsp import TrackPacketFilter
+from kilocam.media.rtsp.depacketize_h264 import is_key_start
 
 SLICE = b"\x41\x9a\x02"
 

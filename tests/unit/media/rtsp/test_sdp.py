@@ -2,8 +2,8 @@
 
 import pytest
 
-from kilocam.media.rtsp import SdpMedia, build_sdp, parse_sdp
-from kilocam.media.rtsp.sdp import recordable_media
+from kilocam.media.rtsp import SdpMedia, build_sdp
+from kilocam.media.rtsp.sdp import parse_sdp, recordable_media
 
 BOTH = frozenset({"video", "audio"})
 GOOD = b"""v=0

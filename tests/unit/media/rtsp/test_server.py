@@ -20,10 +20,10 @@ from kilocam.media.rtsp import (
     TornDown,
     build_sdp,
     frame,
-    parse_sdp,
 )
 from kilocam.media.rtsp.auth import Authenticator
 from kilocam.media.rtsp.messages import Response, parse_message
+from kilocam.media.rtsp.sdp import parse_sdp
 
 URL = "rtsp://h:8554/cam/0"
 FMTP = "packetization-mode=1;sprop-parameter-sets=Z0LAHg==,aM48gA==;profile-level-id=42c01e"

@@ -13,14 +13,13 @@ from kilocam.media.rtsp import (
     Playing,
     SrtpCipher,
     SrtpKey,
-    SrtpSuite,
     TransportRequest,
     build_mikey,
     parse_key_header,
     parse_url,
     receiver_report,
 )
-from kilocam.media.rtsp.mikey import parse_mikey
+from kilocam.media.rtsp.mikey import SrtpSuite, parse_mikey
 from kilocam.media.rtsp.sdp_keys import remove_keys
 from kilocam.media.rtsp.transport import parse_ports
 

@@ -4,7 +4,7 @@ from pathlib import Path
 import pytest
 
 from kilocam.core import CameraKey
-from kilocam.recording.footage_server import InvalidResponseError, RequestRefusedError
+from kilocam.recording.footage_server.errors import InvalidResponseError, RequestRefusedError
 from kilocam.recording.footage_server.protocol import (
     answer_from_json,
     answer_to_json,

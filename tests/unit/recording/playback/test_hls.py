@@ -1,7 +1,8 @@
 from dataclasses import replace
 
 from kilocam.media.codecs import H264Format
-from kilocam.recording.playback import Segment, SegmentName, SegmentPlan, playlist
+from kilocam.recording.playback import playlist
+from kilocam.recording.playback.segmenter import Segment, SegmentName, SegmentPlan
 
 T0 = 1_790_000_000_000_000
 PLAIN = H264Format(config=b"\x01d\x00\x0d", width=320, height=180)

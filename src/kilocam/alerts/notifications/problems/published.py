@@ -4,9 +4,8 @@ import json
 from typing import Self
 
 from kilocam.alerts.notifications.problems.findings import UNCHECKED, HealthReport
-from kilocam.core import format_time
+from kilocam.core import MINUTE_US, format_time
 from kilocam.core.problem_kinds import describe_problem
-from kilocam.core.units import MINUTE_US
 from kilocam.fleet import Document, Principal, Role
 
 _MAX_LISTED = 30

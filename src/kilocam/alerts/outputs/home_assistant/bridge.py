@@ -19,9 +19,8 @@ from kilocam.alerts.outputs.home_assistant.pictures import LastPictures
 from kilocam.alerts.outputs.home_assistant.sensor_states import SensorStates, is_shown
 from kilocam.alerts.outputs.home_assistant.site_boxes import SiteBoxes
 from kilocam.alerts.outputs.interfaces import OutgoingEvent
-from kilocam.core import Clock, KilocamError
+from kilocam.core import Clock, KilocamError, parse_duration
 from kilocam.core.settings import StreamSettings
-from kilocam.core.units import parse_duration
 
 RELOAD_US = 3_000_000
 """Interval in which cameras, zones, states, faults and switches are read."""

@@ -33,8 +33,7 @@ from kilocam.analysis.detection.tracking.motion_trails import Trail
 from kilocam.analysis.detection.tracking.places import Novelty, Scene
 from kilocam.analysis.detection.tracking.tracked_object import MATCH_HORIZON_US, TrackedObject
 from kilocam.analysis.types import event_id
-from kilocam.core import CameraKey, Detection
-from kilocam.core.ids import MAX_BEFORE_ID_US, parse_timed_id
+from kilocam.core import MAX_BEFORE_ID_US, CameraKey, Detection, parse_timed_id
 from kilocam.core.types.geometry import Box, covered_share, iou
 from kilocam.core.types.object_classes import KIND_OF, THING_KINDS, UNKNOWN, label_precision
 from kilocam.events.kinds.analysed_pictures import JudgedBox, Verdict

@@ -8,8 +8,7 @@ longer and fewer turns.
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 
-from kilocam.core import CameraKey
-from kilocam.core.units import SECOND_US
+from kilocam.core import SECOND_US, CameraKey
 from kilocam.events.kinds.analysis_results import AudioProgress
 
 

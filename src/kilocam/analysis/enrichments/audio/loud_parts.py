@@ -13,8 +13,7 @@ from kilocam.analysis.enrichments.audio.loudness import (
     loudness_db,
 )
 from kilocam.analysis.enrichments.audio.types import LoudnessOutcome, LoudnessTask
-from kilocam.core import Span
-from kilocam.core.units import SECOND_US
+from kilocam.core import SECOND_US, Span
 
 _BLOCK_US = BLOCK_SAMPLES * SECOND_US // SAMPLE_RATE
 _MARGIN_US = 2 * SECOND_US

@@ -5,10 +5,9 @@ from dataclasses import dataclass, field
 
 from kilocam.analysis.enrichments.audio.types import DetectedSound, Transcript
 from kilocam.analysis.types import event_id
-from kilocam.core import CameraKey, parse_timed_id
+from kilocam.core import HOUR_US, CameraKey, parse_timed_id
 from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.core.types.object_classes import SOUND
-from kilocam.core.units import HOUR_US
 from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 
 MAX_PAUSE_US = 5_000_000

@@ -31,9 +31,8 @@ from kilocam.analysis.enrichments.audio.types import (
     DetectedSound,
 )
 from kilocam.analysis.models.manifest import Model
-from kilocam.core import CameraKey
+from kilocam.core import SECOND_US, CameraKey
 from kilocam.core.cache import Cache
-from kilocam.core.units import SECOND_US
 
 HOP_US = HOP_SAMPLES * SECOND_US // SAMPLE_RATE
 _MOMENT_SAMPLES = 3 * HOP_SAMPLES

@@ -12,11 +12,10 @@ from dataclasses import dataclass
 from kilocam.analysis.detection.tracking.object_tracker import MOVED_OVERLAP
 from kilocam.analysis.enrichments.work_queue import WorkQueue
 from kilocam.analysis.interfaces import AnalysisSummary
-from kilocam.core import CameraKey
+from kilocam.core import SECOND_US, CameraKey
 from kilocam.core.cache import Cache
 from kilocam.core.types.geometry import iou
 from kilocam.core.types.object_classes import UNKNOWN, final_label
-from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 
 _MAX_REMEMBERED = 10_000

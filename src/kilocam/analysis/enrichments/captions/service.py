@@ -24,10 +24,9 @@ from kilocam.analysis.enrichments.captions.event_queue import (
 )
 from kilocam.analysis.enrichments.declaration import EnrichmentService, Failure
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
-from kilocam.core import CameraKey, CircuitBreaker
+from kilocam.core import SECOND_US, CameraKey, CircuitBreaker
 from kilocam.core.llm import LlmError, LlmFailure, PictureQuestion
 from kilocam.core.types.object_classes import UNKNOWN
-from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.analysis_results import CaptionReservation
 from kilocam.events.kinds.stored_analysis import StoredAnalysis
 

@@ -30,9 +30,8 @@ from kilocam.analysis.pictures import TOLERANCE_US, Picture, PictureSource, box_
 from kilocam.core.types.camera_rules import Redactions, touches_mask
 from kilocam.core.types.geometry import Box, middle_of
 from kilocam.events.kinds.faces import MAX_PHOTO_PIXELS, FaceProblem
-from kilocam.media.codecs import DecodeError, decode_image
+from kilocam.media.codecs import DecodeError, Pixels, decode_image
 from kilocam.media.codecs.image_decoder import ImageTooLarge
-from kilocam.media.codecs.video_decoder import Pixels
 
 HEAD_SEARCH_SIDE = 192
 _PHOTO_SEARCH_SIDES = (512, HEAD_SEARCH_SIDE, 1280)

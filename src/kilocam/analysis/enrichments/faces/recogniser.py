@@ -16,8 +16,7 @@ from kilocam.analysis.enrichments.faces.types import (
 from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.models.onnx_session import OnnxSession
 from kilocam.events.kinds.faces import FaceProblem, FaceSample
-from kilocam.media.codecs import encode_jpeg
-from kilocam.media.codecs.video_decoder import Pixels
+from kilocam.media.codecs import Pixels, encode_jpeg
 
 _WORK_WIDTH = 110
 """Faces are scaled to about their width in the chip, before the landmarks are searched."""

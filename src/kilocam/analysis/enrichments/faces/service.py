@@ -30,12 +30,11 @@ from kilocam.analysis.enrichments.work_queue import WorkQueue
 from kilocam.analysis.errors import FootageAwayError, FootageError, WorkerError, WorkerStartError
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.analysis.retry import read_footage
-from kilocam.core import CameraKey, KilocamError, Window
+from kilocam.core import SECOND_US, CameraKey, KilocamError, Window
 from kilocam.core.cache import Cache
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import Box
-from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 from kilocam.events.kinds.event_attributes import FACE_KNOWN, FACE_STRANGER
 from kilocam.events.kinds.stored_analysis import StoredAnalysis

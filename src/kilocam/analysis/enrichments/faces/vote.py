@@ -6,9 +6,8 @@ from dataclasses import dataclass, field
 
 from kilocam.analysis.enrichments.faces.matching import NOT_SEEN, STRANGER, FaceVerdict
 from kilocam.analysis.enrichments.faces.person_pictures import best_boxes, is_apart
-from kilocam.core import CameraKey
+from kilocam.core import SECOND_US, CameraKey
 from kilocam.core.types.geometry import Box
-from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.analysis_results import TimedBox
 
 NAME_VOTES, STRANGER_VOTES = 2, 3

@@ -28,10 +28,9 @@ from kilocam.analysis.enrichments.ocr.text_tracker import TextTracker
 from kilocam.analysis.enrichments.ocr.types import OcrOutcome
 from kilocam.analysis.enrichments.work_queue import WorkQueue
 from kilocam.analysis.interfaces import AnalysisSummary
-from kilocam.core import CameraKey
+from kilocam.core import SECOND_US, CameraKey
 from kilocam.core.types.geometry import WHOLE_PICTURE, Box, enclosing_box, iou
 from kilocam.core.types.plates import PLATE_LABELS
-from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.analysis_results import Contribution
 from kilocam.events.kinds.stored_analysis import ChangedWindow, StoredAnalysis
 

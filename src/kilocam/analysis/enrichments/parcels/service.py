@@ -32,12 +32,11 @@ from kilocam.analysis.enrichments.parcels.places import box_in_area
 from kilocam.analysis.enrichments.parcels.verdicts import ParcelVerdict, judge_place, without_moves
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
-from kilocam.core import CameraKey, Detection, Window
+from kilocam.core import SECOND_US, CameraKey, Detection, Window
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.camera_rules import ParcelArea, Redactions, touches_mask
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.object_classes import PACKAGE
-from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.analysis_results import Contribution, EmbeddingOutcome
 from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 

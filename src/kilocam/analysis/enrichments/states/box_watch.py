@@ -16,8 +16,7 @@ from kilocam.analysis.enrichments.lasting_changes.detector import (
     LastingChange,
     LastingChangeDetector,
 )
-from kilocam.core import CameraKey
-from kilocam.core.units import MINUTE_US, SECOND_US
+from kilocam.core import MINUTE_US, SECOND_US, CameraKey
 from kilocam.events.kinds.state_boxes import (
     COVERED,
     NOT_ANALYSED,

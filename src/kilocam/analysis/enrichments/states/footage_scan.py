@@ -12,10 +12,8 @@ from kilocam.analysis.enrichments.states.engine import BoxViewTask
 from kilocam.analysis.enrichments.states.interfaces import StatePeriodStorage
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.pictures import StoredPieces
-from kilocam.core import CameraKey, Span
-from kilocam.core.spans import uncovered_parts
+from kilocam.core import MINUTE_US, SECOND_US, CameraKey, Span, uncovered_parts
 from kilocam.core.types.geometry import Box
-from kilocam.core.units import MINUTE_US, SECOND_US
 from kilocam.events.kinds.analysis_results import Contribution
 from kilocam.events.visual_search.states.periods import StateSpan
 

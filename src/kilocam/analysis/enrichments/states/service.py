@@ -17,11 +17,10 @@ from kilocam.analysis.enrichments.states.footage_scan import FootageScan, is_hid
 from kilocam.analysis.enrichments.states.interfaces import StateBoxStorage, StatePeriodStorage
 from kilocam.analysis.enrichments.work_queue import WorkQueue
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
-from kilocam.core import CameraKey, Gap, Span
+from kilocam.core import MINUTE_US, SECOND_US, CameraKey, Gap, Span
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.camera_rules import Redactions, touches_mask
 from kilocam.core.types.geometry import WHOLE_PICTURE
-from kilocam.core.units import MINUTE_US, SECOND_US
 from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 from kilocam.events.kinds.state_boxes import (
     CAMERA_FAULT,

@@ -33,8 +33,7 @@ from kilocam.analysis.model_catalogue.download.download_retries import (
     TransferError,
 )
 from kilocam.analysis.models.manifest import file_digest
-from kilocam.core import now_us, parse_retry_after
-from kilocam.core.units import SECOND_US
+from kilocam.core import SECOND_US, now_us, parse_retry_after
 
 PATIENCE_S = 30.0
 """Longest wait for an answer, and for further bytes of it."""

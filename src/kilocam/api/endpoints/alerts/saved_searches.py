@@ -14,8 +14,7 @@ from kilocam.alerts.types import Alert, SavedSearch
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.events import Limit
 from kilocam.api.endpoints.typed_times import TypedTimes
-from kilocam.ask import AlertReading, Question
-from kilocam.ask.public_plan import Plan
+from kilocam.ask import AlertReading, Plan, Question
 from kilocam.core import format_time
 from kilocam.core.languages import language_codes
 from kilocam.core.types.active_hours import ActiveHours

@@ -7,11 +7,10 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import OneCamera
-from kilocam.core import SITE_SCHEME, now_us, url_scheme
+from kilocam.core import DAY_S, SITE_SCHEME, now_us, url_scheme
 from kilocam.core.settings.rtsp import RtspSettings
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.reported_status import CameraStatusSource
-from kilocam.core.units import DAY_S
 from kilocam.events.visibility.mask_access import redact_urls_for
 from kilocam.events.visibility.stream_choice import (
     STORED_AFTER_US,

@@ -8,9 +8,8 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.core import CameraKey, check_id, format_time, now_us
+from kilocam.core import DAY_US, HOUR_US, SECOND_US, CameraKey, check_id, format_time, now_us
 from kilocam.core.types.api_model import ApiModel, Ids, Micro, Moment
-from kilocam.core.units import DAY_US, HOUR_US, SECOND_US
 from kilocam.events import (
     TEXT_AND_AUDIO_CLASSES,
     Event,

@@ -9,10 +9,9 @@ from pydantic import Field
 from kilocam.api.catalogue import Catalogue, Endpoint, EndpointSet, endpoint
 from kilocam.api.endpoints.events.rules import check_classes
 from kilocam.api.long_requests import IdempotencyKey
-from kilocam.core import SITE_SCHEME, format_time, now_us, url_scheme
+from kilocam.core import DAY_US, SITE_SCHEME, format_time, now_us, url_scheme
 from kilocam.core.operations import NewOperation
 from kilocam.core.types.api_model import ApiModel, Moment
-from kilocam.core.units import DAY_US
 from kilocam.events import (
     Backfill,
     BackfillEstimate,

@@ -10,10 +10,9 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.view_params import FisheyeParams, ViewParams
-from kilocam.core import CameraKey, Gap, Span, format_time, now_us
+from kilocam.core import HOUR_US, CameraKey, Gap, Span, format_time, now_us
 from kilocam.core.operations import NewOperation
 from kilocam.core.types.api_model import ApiModel, CameraId, Moment, RangeIn
-from kilocam.core.units import HOUR_US
 from kilocam.events.cases.exports import EXPORT, ExportAnswer, Exports, while_masks_hold
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.mask_access import redact_urls_for
@@ -25,6 +24,7 @@ from kilocam.fleet.access.long_calls import OperationStatus
 from kilocam.fleet.access.problem import Problem, check_time_order
 from kilocam.recording.playback import (
     CONTENT_TYPE,
+    MEDIA_PATH,
     Busy,
     ClipFile,
     NoFootage,
@@ -34,7 +34,6 @@ from kilocam.recording.playback import (
     PlaybackError,
     ViewOptions,
 )
-from kilocam.recording.playback.signed_urls import MEDIA_PATH
 
 MAX_FOOTAGE_US = 7 * 24 * HOUR_US
 """The operation reads every piece of the range, two per second."""

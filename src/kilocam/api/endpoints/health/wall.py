@@ -10,7 +10,7 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.cameras.cameras import OneCamera
-from kilocam.core import CameraKey, format_time, now_us
+from kilocam.core import MINUTE_US, SECOND_US, CameraKey, format_time, now_us
 from kilocam.core.cache import SharedResults
 from kilocam.core.machine.resources import machine_cores
 from kilocam.core.types.api_model import Nothing
@@ -19,7 +19,6 @@ from kilocam.core.types.reported_status import (
     ReportedCameraStatus,
     offline_reason,
 )
-from kilocam.core.units import MINUTE_US, SECOND_US
 from kilocam.events.store.active_cameras import ActiveCamera
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.stream_choice import StreamRequest

@@ -7,11 +7,10 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.events.events import SightOut
-from kilocam.core import Span, format_time
+from kilocam.core import MINUTE_US, Span, format_time
 from kilocam.core.types.api_model import ApiModel, RangeIn
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import Box, overlaps
-from kilocam.core.units import MINUTE_US
 from kilocam.events.kinds.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
 from kilocam.events.kinds.analysis_results import SkipReason
 from kilocam.events.reports.timeline.event_timeline import EventTimeline, ObjectTrack

@@ -9,8 +9,7 @@ from pydantic import Field
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.events.events import Limit
 from kilocam.api.endpoints.review.seen_events import name_actor
-from kilocam.core import CameraKey, format_time
-from kilocam.core.ids import EventSource
+from kilocam.core import CameraKey, EventSource, format_time
 from kilocam.core.types.api_model import ApiModel, CameraId, Nothing
 from kilocam.core.types.object_classes import CAMERA_GROUPS, DETECTOR_LABELS, KIND_OF
 from kilocam.events import Event, EventQueries, EventsNotFound

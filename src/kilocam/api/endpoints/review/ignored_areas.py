@@ -20,9 +20,17 @@ from kilocam.api.endpoints.events.rules import (
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.core.types.camera_rules import IGNORE_KIND
 from kilocam.core.types.object_classes import PACKAGE
-from kilocam.fleet import Fleet, FleetConflict, FleetNotFound, OptionalName, Role, StoredRule
+from kilocam.fleet import (
+    Fleet,
+    FleetConflict,
+    FleetNotFound,
+    OptionalName,
+    Role,
+    RuleTitle,
+    StoredRule,
+    load_rule_titles,
+)
 from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.rules import RuleTitle, load_rule_titles
 
 _PATH = "/v1/cameras/{id}/ignored-areas"
 

@@ -10,11 +10,10 @@ from pydantic import BeforeValidator, Field
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.events import split_names
 from kilocam.api.input_checks import REPEATABLE
-from kilocam.core import CameraKey, format_time, now_us
+from kilocam.core import DAY_US, SECOND_US, CameraKey, format_time, now_us
 from kilocam.core.types.api_model import ApiModel, CameraId, Moment
 from kilocam.core.types.camera_rules import touches_mask
 from kilocam.core.types.geometry import Box
-from kilocam.core.units import DAY_US, SECOND_US
 from kilocam.events import EventQueries
 from kilocam.events.kinds.state_boxes import UNKNOWN_STATE, BoxState, StateBox
 from kilocam.events.public_event import box_out

@@ -12,9 +12,8 @@ from kilocam.api.endpoints.footage.footage import SpanOut, span_out
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.ask import AnalysisCoverage
 from kilocam.ask.reads.local_reads import read_analysis
-from kilocam.core import format_time, now_us
+from kilocam.core import DAY_US, format_time, now_us
 from kilocam.core.types.api_model import ApiModel, Moment
-from kilocam.core.units import DAY_US
 from kilocam.events import (
     AUDIT,
     GATE,

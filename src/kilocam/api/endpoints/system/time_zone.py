@@ -5,9 +5,8 @@ from typing import Annotated, Literal
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.core import ConfigError
+from kilocam.core import ConfigError, find_timezone
 from kilocam.core.types.api_model import ApiModel, Nothing
-from kilocam.core.units import find_timezone
 from kilocam.fleet import Fleet, InvalidField, Role
 from kilocam.fleet.access.caller import Caller, Reach
 from kilocam.fleet.accounts import UserDirectory

@@ -16,9 +16,8 @@ from kilocam.ask.types import Reply
 from kilocam.ask.wording.answer_text import format_answer
 from kilocam.ask.wording.event_text import describe_event, describe_subject, list_events
 from kilocam.ask.wording.match_text import describe_scope, describe_word_limits
-from kilocam.core import Span
+from kilocam.core import MINUTE_US, Span
 from kilocam.core.languages import translate, translate_count
-from kilocam.core.units import MINUTE_US
 from kilocam.events.kinds.event_attributes import FACE_KNOWN, FACE_STRANGER
 from kilocam.events.types import Event, EventFilter
 

@@ -19,9 +19,8 @@ from kilocam.ask.text_format import format_clock, format_length, join_parts
 from kilocam.ask.types import CurrentPicture, Reply
 from kilocam.ask.wording.event_text import describe_subject, quote, quote_all
 from kilocam.ask.wording.match_text import describe_scope
-from kilocam.core import Span, merge_spans
+from kilocam.core import DAY_US, MINUTE_US, SECOND_US, Span, merge_spans
 from kilocam.core.languages import translatable, translate
-from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US
 from kilocam.events.kinds import state_boxes
 from kilocam.events.kinds.event_attributes import STATE
 from kilocam.events.kinds.state_boxes import STALE_US, StateBox

@@ -8,7 +8,17 @@ from pydantic import Field
 from kilocam.cameras.importing.client import ImportClient
 from kilocam.cameras.importing.errors import ImportingError, NoRoomForImport, VideoRefused
 from kilocam.cameras.importing.messages import ImportReport, UploadedFile
-from kilocam.core import SITE_SCHEME, CameraKey, Span, format_time, merge_spans, now_us, url_scheme
+from kilocam.core import (
+    DAY_US,
+    MINUTE_US,
+    SITE_SCHEME,
+    CameraKey,
+    Span,
+    format_time,
+    merge_spans,
+    now_us,
+    url_scheme,
+)
 from kilocam.core.operations import (
     Finished,
     NewOperation,
@@ -22,7 +32,6 @@ from kilocam.core.operations import (
 )
 from kilocam.core.types.api_model import ApiModel, Moment
 from kilocam.core.types.operation_kinds import IMPORT_KIND, SHIFT_KIND
-from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND, ImportAnalysisOrders
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.fleet import Camera, Fleet

@@ -21,7 +21,16 @@ from kilocam.cameras.importing.operations.import_footage import (
     refuse_site_camera,
     refuse_while_open,
 )
-from kilocam.core import CameraKey, Span, format_time, merge_spans, now_us
+from kilocam.core import (
+    DAY_US,
+    MINUTE_US,
+    SECOND_US,
+    CameraKey,
+    Span,
+    format_time,
+    merge_spans,
+    now_us,
+)
 from kilocam.core.operations import (
     Finished,
     NewOperation,
@@ -32,14 +41,18 @@ from kilocam.core.operations import (
 )
 from kilocam.core.types.api_model import ApiModel, CameraId, Moment
 from kilocam.core.types.operation_kinds import IMPORT_KIND, SHIFT_KIND
-from kilocam.core.units import DAY_US, MINUTE_US, SECOND_US
 from kilocam.events.retention.erased_rows.tables import find_holding_cases
 from kilocam.events.retention.erasure_orders import ErasureOrder, list_cases, refuse_if_held
 from kilocam.events.retention.rule_store import StoredRetentionRule
-from kilocam.fleet import CameraChange, FleetNotFound, InvalidField
+from kilocam.fleet import (
+    CameraChange,
+    CameraDetails,
+    FleetNotFound,
+    InvalidField,
+    RuleTitle,
+    load_rule_titles,
+)
 from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.camera_details import CameraDetails
-from kilocam.fleet.rules import RuleTitle, load_rule_titles
 from kilocam.recording.playback import Playback
 
 _CLEARANCE_US = 2 * SECOND_US

@@ -15,9 +15,8 @@ from kilocam.cameras.importing.folders import frigate_camera
 from kilocam.cameras.importing.messages import UploadedFile, VideoFacts
 from kilocam.cameras.importing.start_times import find_start
 from kilocam.cameras.importing.uploads import UPLOAD_KEEP_US
-from kilocam.core import format_time, now_us
+from kilocam.core import DAY_US, format_size, format_time, now_us
 from kilocam.core.types.api_model import ApiModel
-from kilocam.core.units import DAY_US, format_size
 from kilocam.fleet.access.problem import Problem
 
 MAX_UPLOAD_BYTES = 64_000_000_000

@@ -14,8 +14,7 @@ from kilocam.cameras.onvif.card.frames import ReplayFrame
 from kilocam.cameras.onvif.card.replay import NothingRecorded, ReplayOptions, open_replay
 from kilocam.core import CameraKey, CameraSession, Piece, Span, Track
 from kilocam.media.rtsp import AccessUnit, AccessUnitReader, parse_rtp
-from kilocam.recording.log import Archive, PieceRef
-from kilocam.recording.log.gop_tracker import MAX_GOP_US
+from kilocam.recording.log import MAX_GOP_US, Archive, PieceRef
 
 _KEY_PIECES = 8
 """Pieces to read for one key frame at most."""

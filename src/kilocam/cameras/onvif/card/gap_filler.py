@@ -25,8 +25,7 @@ from kilocam.cameras.onvif.card.transfer import CardTransfer, FootageLog, Replay
 from kilocam.cameras.onvif.device import OnvifDevice
 from kilocam.cameras.onvif.errors import OnvifError, OnvifUnreachableError
 from kilocam.cameras.types.card_fills import CardFill, CardLedger, FillState
-from kilocam.core import CameraKey, Span, format_duration, format_time
-from kilocam.core.units import HOUR_US
+from kilocam.core import HOUR_US, CameraKey, Span, format_duration, format_time
 from kilocam.recording.log import LogError
 
 MAX_TRANSFERS = 4

@@ -4,8 +4,7 @@ from collections.abc import Iterator, Sequence
 from operator import attrgetter
 
 from kilocam.cameras.types.card_fills import CardFill, CardLedger, FillState
-from kilocam.core import CameraKey, Gap, GapCause, Span
-from kilocam.core.units import DAY_US
+from kilocam.core import DAY_US, CameraKey, Gap, GapCause, Span
 from kilocam.recording.log import Archive
 
 CAMERA_CAUSES = frozenset(

@@ -18,12 +18,10 @@ from kilocam.cameras.onvif.card.transfer import FootageLog
 from kilocam.cameras.onvif.service.cameras import OnvifCamera
 from kilocam.cameras.recorders.window_publisher import gop_subject, gops_message_id
 from kilocam.cameras.types.card_fills import CardLedger, CardReport
-from kilocam.core import CameraKey, Clock, GopRef, GopRefs
+from kilocam.core import HOUR_US, CameraKey, Clock, GopRef, GopRefs
 from kilocam.core.bus import Bus, BusError
-from kilocam.core.units import HOUR_US
 from kilocam.events.retention.rule_file import RetentionRuleFile
-from kilocam.recording.log import Archive, DiskIdentities
-from kilocam.recording.log.gop_tracker import GopTracker
+from kilocam.recording.log import Archive, DiskIdentities, GopTracker
 from kilocam.recording.log.late_writer import delete_unfinished_files
 from kilocam.recording.log.local_storage import LocalStorage
 from kilocam.recording.types.late_footage import LATE_EPOCH

@@ -5,8 +5,7 @@ from collections.abc import Mapping
 from urllib.parse import quote, unquote, urlsplit
 
 from kilocam.cameras.setup.frigate.settings_file import Setting
-from kilocam.core import ConfigError, is_loopback
-from kilocam.core.types.camera_url import REMOTE_SCHEMES, url_scheme
+from kilocam.core import REMOTE_SCHEMES, ConfigError, is_loopback, url_scheme
 from kilocam.fleet import InvalidField, check_camera_url
 
 _PLACEHOLDER = re.compile(

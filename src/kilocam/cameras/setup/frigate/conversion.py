@@ -11,8 +11,7 @@ from kilocam.cameras.setup.frigate.areas import (
     convert_zones,
 )
 from kilocam.cameras.setup.frigate.settings_file import Setting, read_settings
-from kilocam.core import ConfigError
-from kilocam.core.units import DAY_US, SECOND_US
+from kilocam.core import DAY_US, SECOND_US, ConfigError
 from kilocam.fleet.camera_details import convert_id
 
 _EVENT_DAYS, _MARGIN_S = 10, 5

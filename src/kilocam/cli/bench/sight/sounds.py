@@ -20,8 +20,7 @@ from kilocam.analysis.enrichments.audio.sound_recognition import SoundRecogniser
 from kilocam.analysis.enrichments.audio.types import AudioOutcome, AudioTask
 from kilocam.analysis.models.manifest import load_model, sound_model_name
 from kilocam.cli.bench.sight.picture_sets import Figures, PictureSet
-from kilocam.core import CameraKey
-from kilocam.core.units import SECOND_US
+from kilocam.core import SECOND_US, CameraKey
 from kilocam.events.kinds.sounds import expand_sounds
 from kilocam.media.codecs import AudioDecoder, PcmFormat, decode_audio_file
 from kilocam.media.codecs.speech_encoder import SpeechEncoder

@@ -9,14 +9,13 @@ from datetime import UTC, date, timedelta, tzinfo
 
 import numpy as np
 
-from kilocam.core import Clock
+from kilocam.core import HOUR_US, MINUTE_US, Clock
 from kilocam.core.cache import Cache
 from kilocam.core.database import Row, TenantDatabase
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import overlaps
 from kilocam.core.types.object_classes import CAMERA_GROUPS, SEEN_LABELS
-from kilocam.core.units import HOUR_US, MINUTE_US
 from kilocam.events import EventQueries
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.kinds.analysis_results import SkipReason

@@ -13,10 +13,9 @@ from dataclasses import dataclass
 from datetime import date, datetime, timedelta, tzinfo
 from itertools import pairwise
 
-from kilocam.core import Clock, Span, SystemClock, merge_spans
+from kilocam.core import HOUR_US, Clock, Span, SystemClock, merge_spans
 from kilocam.core.database import Row, TenantDatabase, Transaction, repeat_on_primary
 from kilocam.core.types.object_classes import TEXT, UNKNOWN
-from kilocam.core.units import HOUR_US
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import DayNotStored, InvalidEventRequest

@@ -5,10 +5,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import chain
 
-from kilocam.core import now_us
+from kilocam.core import DAY_US, MINUTE_US, now_us
 from kilocam.core.cache import Cache
 from kilocam.core.database import Row, TenantDatabase, Transaction
-from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.reports.review.incident_scan import has_events, load_parts, scan_incidents

@@ -4,10 +4,9 @@ from bisect import bisect_left
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from kilocam.core import CameraKey, Span
+from kilocam.core import SECOND_US, CameraKey, Span
 from kilocam.core.database import Row, TenantDatabase
 from kilocam.core.types.geometry import Box
-from kilocam.core.units import SECOND_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.events.partitions import earliest_row_us

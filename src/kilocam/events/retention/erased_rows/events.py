@@ -6,8 +6,7 @@ from dataclasses import replace
 from uuid import UUID
 
 from kilocam.core import CameraKey, Span, Window
-from kilocam.core.database import Row, TenantDatabase, Transaction
-from kilocam.core.database.batches import BATCH_ROWS
+from kilocam.core.database import BATCH_ROWS, Row, TenantDatabase, Transaction
 from kilocam.events.columns import decode_attributes, load_event_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.hits import apply_rules

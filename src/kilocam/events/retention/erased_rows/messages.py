@@ -3,10 +3,8 @@
 import json
 from functools import partial
 
-from kilocam.core.bus import EVENTS_STREAM, Bus
-from kilocam.core.bus.jetstream_config import DEAD_LETTERS_STREAM
-from kilocam.core.database import TenantDatabase
-from kilocam.core.database.batches import delete_in_batches
+from kilocam.core.bus import DEAD_LETTERS_STREAM, EVENTS_STREAM, Bus
+from kilocam.core.database import TenantDatabase, delete_in_batches
 from kilocam.core.database.named_queries import load_queries
 from kilocam.events.store.contributions import EVENTS_TOPIC
 from kilocam.events.transactions import event_transaction

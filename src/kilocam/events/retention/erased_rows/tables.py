@@ -7,8 +7,7 @@ from functools import partial
 
 from kilocam.core import CameraKey, Span
 from kilocam.core.bus import Bus
-from kilocam.core.database import TenantDatabase, Transaction
-from kilocam.core.database.batches import delete_in_batches
+from kilocam.core.database import TenantDatabase, Transaction, delete_in_batches
 from kilocam.core.database.named_queries import load_queries
 from kilocam.events.retention.erased_rows.events import (
     EventCursor,

@@ -8,11 +8,10 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from kilocam.core import Clock
+from kilocam.core import DAY_US, HOUR_US, Clock
 from kilocam.core.cache import Cache
 from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.types.object_classes import SEEN_LABELS
-from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.imported_ranges import load_last_imports
 from kilocam.events.search.query_parser import stored_labels

@@ -14,11 +14,10 @@ from dataclasses import dataclass, replace
 from itertools import groupby
 from typing import NamedTuple
 
-from kilocam.core import Clock, KilocamError
+from kilocam.core import DAY_US, HOUR_US, Clock, KilocamError
 from kilocam.core.background import in_background, wait_for_event
 from kilocam.core.database import TenantDatabase
 from kilocam.core.failures import TASK_FAILING, LastingFailure
-from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.store.erased_times import load_erasure_version
 from kilocam.events.types import EventFilter
 from kilocam.events.visual_search.embeddings.coded_vectors import Floats

@@ -8,13 +8,12 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 
-from kilocam.core import KilocamError
+from kilocam.core import MINUTE_US, KilocamError
 from kilocam.core.cache import Cache
 from kilocam.core.database import TenantDatabase
 from kilocam.core.failures import LastingFailure
 from kilocam.core.languages import translate, translate_term
 from kilocam.core.llm import LlmError
-from kilocam.core.units import MINUTE_US
 from kilocam.events.types import Event
 from kilocam.events.visual_search.embeddings.description_search import TextModel
 from kilocam.events.visual_search.embeddings.on_demand import MAX_UNREADABLE, OnDemandEmbeddings

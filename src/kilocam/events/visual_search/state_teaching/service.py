@@ -10,10 +10,9 @@ from functools import partial
 import numpy as np
 from PIL import Image
 
-from kilocam.core import CameraKey, Span, format_time, now_us
+from kilocam.core import SECOND_US, CameraKey, Span, format_time, now_us
 from kilocam.core.cache import Cache
 from kilocam.core.database import TenantDatabase
-from kilocam.core.units import SECOND_US
 from kilocam.events import EventFilter, EventQueries, EventsNotFound, EventsUnavailable
 from kilocam.events.kinds.state_boxes import (
     StateBox,

@@ -8,9 +8,8 @@ from itertools import accumulate, chain, zip_longest
 
 import numpy as np
 
-from kilocam.core import Span
+from kilocam.core import SECOND_US, Span
 from kilocam.core.types.geometry import Box, expand_box, intersection
-from kilocam.core.units import SECOND_US
 from kilocam.events import Event
 from kilocam.events.visual_search.states.appearance import Floats, edge_vector
 

@@ -10,9 +10,7 @@ from kilocam.core import CameraKey
 from kilocam.core.database import TenantDatabase
 from kilocam.events.kinds.state_boxes import StateDoubt, StateExample, TaughtBox
 from kilocam.events.state_boxes.store import StateBoxStore
-from kilocam.fleet import Keyring
-from kilocam.fleet.errors import DecryptionFailed
-from kilocam.fleet.keys.address_cipher import AddressCipher
+from kilocam.fleet import AddressCipher, DecryptionFailed, Keyring
 
 _LookT = TypeVar("_LookT", StateExample, StateDoubt)
 

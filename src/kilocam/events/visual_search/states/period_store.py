@@ -8,10 +8,9 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import TypeVar
 
-from kilocam.core import CameraKey, Gap, Span, Window
+from kilocam.core import HOUR_US, SECOND_US, CameraKey, Gap, Span, Window
 from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.units import HOUR_US, SECOND_US
 from kilocam.events.backfill.skipped_windows import load_objects
 from kilocam.events.columns import load_event_queries
 from kilocam.events.kinds.analysis_results import Contribution, TimedBox

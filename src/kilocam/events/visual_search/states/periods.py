@@ -9,10 +9,17 @@ from dataclasses import dataclass, replace
 
 from blake3 import blake3
 
-from kilocam.core import CameraKey, Gap, GapCause, Span
-from kilocam.core.ids import make_timed_id
-from kilocam.core.spans import uncovered_parts
-from kilocam.core.units import HOUR_US, MINUTE_US, SECOND_US
+from kilocam.core import (
+    HOUR_US,
+    MINUTE_US,
+    SECOND_US,
+    CameraKey,
+    Gap,
+    GapCause,
+    Span,
+    make_timed_id,
+    uncovered_parts,
+)
 
 MAX_UNKNOWN_US = 2 * MINUTE_US
 """The same state after an unknown time of this length continues its event."""

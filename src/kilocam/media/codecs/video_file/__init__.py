@@ -2,13 +2,12 @@
 
 from kilocam.media.codecs.video_file.description import VideoFileInfo, describe_video_file
 from kilocam.media.codecs.video_file.reader import VideoFileReader, open_video_file
-from kilocam.media.codecs.video_file.sound import FileSound, FileSoundFormat
+from kilocam.media.codecs.video_file.sound import FileSound
 from kilocam.media.codecs.video_file.timeline import FilePicture
 
 __all__ = [
     "FilePicture",
     "FileSound",
-    "FileSoundFormat",
     "VideoFileInfo",
     "VideoFileReader",
     "describe_video_file",

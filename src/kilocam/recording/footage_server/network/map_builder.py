@@ -14,9 +14,8 @@ from pathlib import Path
 
 from blake3 import blake3
 
-from kilocam.core import CameraKey, Clock, SystemClock
+from kilocam.core import HOUR_US, CameraKey, Clock, SystemClock
 from kilocam.core.files import write_atomic
-from kilocam.core.units import HOUR_US
 from kilocam.recording.footage_server.errors import InvalidResponseError
 from kilocam.recording.footage_server.network.footage_map import FootageMap, HeldFootage
 from kilocam.recording.log import FormatError

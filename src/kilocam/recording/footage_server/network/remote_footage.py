@@ -9,10 +9,14 @@ from kilocam.recording.footage_server.errors import InvalidResponseError
 from kilocam.recording.footage_server.network import frames
 from kilocam.recording.footage_server.network.machine_watcher import MachineWatcher
 from kilocam.recording.footage_server.network.remote_machine import RemoteMachine
-from kilocam.recording.log import CameraEntries, IndexEntry, SourceEntries
-from kilocam.recording.log.file_names import parse_name
+from kilocam.recording.log import (
+    JITTER_TOLERANCE_US,
+    CameraEntries,
+    IndexEntry,
+    SourceEntries,
+    parse_name,
+)
 from kilocam.recording.log.format import RecordKind
-from kilocam.recording.log.index import JITTER_TOLERANCE_US
 
 _THREADS = 8
 

@@ -3,8 +3,7 @@
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from typing import Generic, Protocol, TypeVar
 
-from kilocam.core import CameraKey
-from kilocam.core.types.footage import MAX_PAUSE_US
+from kilocam.core import MAX_PAUSE_US, CameraKey
 from kilocam.recording.log.erase.piece_cuts import PieceCuts, ends_just_before
 from kilocam.recording.log.gop_tracker import MAX_PLAYED_GOP_US
 from kilocam.recording.log.index import IndexEntry

@@ -13,8 +13,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 
-from kilocam.core import CameraKey, Gap, GapCause, now_us
-from kilocam.core.units import DAY_S, DAY_US
+from kilocam.core import DAY_S, DAY_US, CameraKey, Gap, GapCause, now_us
 from kilocam.recording.log.disk import Disk
 from kilocam.recording.log.encryption import NO_KEYS, RecordCipher
 from kilocam.recording.log.errors import FormatError

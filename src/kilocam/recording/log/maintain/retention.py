@@ -16,10 +16,9 @@ from functools import partial
 from pathlib import Path
 from typing import TypeVar
 
-from kilocam.core import CameraKey, Clock
+from kilocam.core import DAY_US, HOUR_US, CameraKey, Clock
 from kilocam.core.failures import task_failure
 from kilocam.core.types.retention_rule import FootageParts, RetentionRule
-from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.recording.log.copy_marks import is_copied
 from kilocam.recording.log.disk import Disk
 from kilocam.recording.log.errors import FormatError

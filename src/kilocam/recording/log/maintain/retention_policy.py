@@ -9,9 +9,8 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Protocol
 
-from kilocam.core import CameraKey, Span
+from kilocam.core import SECOND_US, CameraKey, Span
 from kilocam.core.types.retention_rule import FootageParts, RetentionRule
-from kilocam.core.units import SECOND_US
 from kilocam.recording.log.file_names import FileName
 from kilocam.recording.log.gop_tracker import MAX_GOP_US
 from kilocam.recording.types.sub_streams import camera_of, is_sub_stream

@@ -6,8 +6,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
-from kilocam.core import CameraKey, CameraSession, Gap, Piece, PieceFlag, Span
-from kilocam.core.units import HOUR_US
+from kilocam.core import HOUR_US, CameraKey, CameraSession, Gap, Piece, PieceFlag, Span
 from kilocam.recording.log.encryption import NO_KEYS, RecordCipher
 from kilocam.recording.log.format import RecordKind
 from kilocam.recording.log.gop_tracker import MAX_GOP_US

@@ -6,8 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from kilocam.recording.log import FormatError
-from kilocam.recording.log.file_names import parse_name
+from kilocam.recording.log import FormatError, parse_name
 from kilocam.recording.log.format import HEADER_MIN, RecordKind, unpack_header
 from kilocam.recording.log.index import FOOTER_LENGTH, footer_of
 from kilocam.recording.object_store.bucket import Bucket, ObjectInfo

@@ -64,8 +64,7 @@ from kilocam.core.types.operation_kinds import HISTORY_KIND
 from kilocam.events import BackfillQueue, DisabledClassLog, WindowWriter, enabled_labels
 from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND, ORDER_TOPIC
 from kilocam.events.store.enrichment_progress import EnrichmentProgress
-from kilocam.fleet import DocumentStore
-from kilocam.fleet.rules import load_camera_rules
+from kilocam.fleet import DocumentStore, load_camera_rules
 from kilocam.recording.log import Archive
 from kilocam.run.installation.archives import is_plain, open_archive, recorder_sockets
 from kilocam.run.installation.installation import Installation

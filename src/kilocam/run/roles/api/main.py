@@ -16,10 +16,9 @@ from kilocam.api.https.listener import HttpsListener
 from kilocam.api.routes.tunnel_socket import serve_tunnel_socket
 from kilocam.cameras.exchange.device_report_exchange import receive_device_reports
 from kilocam.cameras.exchange.effort_exchange import receive_effort_reports
-from kilocam.core import CameraKey, ConfigError, now_us
+from kilocam.core import CameraKey, ConfigError, now_us, skip_partial_outage
 from kilocam.core.bus import Bus
 from kilocam.core.database import TenantDatabase
-from kilocam.core.errors import skip_partial_outage
 from kilocam.core.languages import use_language
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.events import (

@@ -29,8 +29,7 @@ from kilocam.fleet.accounts.revocations import Revocations
 from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.fleet.linked_sites import SiteDirectory
 from kilocam.media.codecs.hwaccel import DecoderSelector
-from kilocam.recording.playback import MediaUrlKeys, Playback
-from kilocam.recording.playback.worker_threads import PlaybackLimits
+from kilocam.recording.playback import MediaUrlKeys, Playback, PlaybackLimits
 from kilocam.run.installation.archives import open_archive, open_live_footage, watch_machines
 from kilocam.run.installation.camera_status_reader import CameraStatusReader
 from kilocam.run.installation.installation import API_NAME, Installation

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from kilocam.alerts.notifications.digest_mailer import DigestMailer
 from kilocam.alerts.outputs.stored_outputs import load_announced_outputs, load_stored_outputs
 from kilocam.cameras.exchange.assignment_file import AssignedCamera, declared_camera
-from kilocam.core import CameraKey, KilocamError, RetryDelay
+from kilocam.core import CameraKey, KilocamError, RetryDelay, skip_partial_outage
 from kilocam.core.bus import Bus
 from kilocam.core.database import (
     ControlDatabase,
@@ -27,7 +27,6 @@ from kilocam.core.database import (
     TenantDatabase,
     has_other_keys,
 )
-from kilocam.core.errors import skip_partial_outage
 from kilocam.core.failures import task_failure
 from kilocam.events import WindowWriter
 from kilocam.events.reports.digest.daily_digest import DigestService

@@ -7,7 +7,7 @@ from contextlib import suppress
 from functools import partial
 from itertools import takewhile
 
-from kilocam.core import RetryDelay, now_us
+from kilocam.core import DAY_US, RetryDelay, now_us
 from kilocam.core.bus import Bus
 from kilocam.core.database import (
     HOME,
@@ -20,7 +20,6 @@ from kilocam.core.database import (
     bootstrap,
 )
 from kilocam.core.failures import task_failure
-from kilocam.core.units import DAY_US
 from kilocam.events import (
     EVENTS_TOPIC,
     EventChange,

@@ -3,8 +3,7 @@
 from collections.abc import Callable, Iterable
 
 from kilocam.cameras.recorders.recorded_cameras import RecordedCameras
-from kilocam.recording.log import LogWriter
-from kilocam.recording.log.unsealed_files import DiskStatus
+from kilocam.recording.log import DiskStatus, LogWriter
 from kilocam.run.supervisor.role_process import RoleProcess
 
 

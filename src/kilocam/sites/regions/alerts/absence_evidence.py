@@ -9,9 +9,8 @@ from kilocam.alerts.absence.evidence import AbsenceEvidence, Fit, FitPage
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.notifications.rules import may_know
 from kilocam.alerts.watch_cache import parse_condition
-from kilocam.core import ConfigError
+from kilocam.core import SECOND_US, ConfigError
 from kilocam.core.cache import Cache
-from kilocam.core.units import SECOND_US
 from kilocam.events import EventQueries, EventsNotFound
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access.caller import Caller

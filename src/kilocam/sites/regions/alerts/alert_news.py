@@ -15,8 +15,7 @@ from kilocam.alerts.notifications.rules import fault_occurrences, match_occurren
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import Alert, SavedSearch
 from kilocam.alerts.visibility import visible_alerts
-from kilocam.core import KilocamError, now_us
-from kilocam.core.units import DAY_US, HOUR_US
+from kilocam.core import DAY_US, HOUR_US, KilocamError, now_us
 from kilocam.events import ChangeCursor, Event, EventsNotFound
 from kilocam.fleet.access.caller import Caller
 from kilocam.sites.regions.alerts.alert_reader import AlertNumber

@@ -13,8 +13,7 @@ from pydantic import BaseModel, Field
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import Alert, AlertReference
 from kilocam.alerts.visibility import visible_alerts
-from kilocam.core import KilocamError, now_us
-from kilocam.core.units import HOUR_US
+from kilocam.core import HOUR_US, KilocamError, now_us
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access.caller import Caller
 from kilocam.sites.calls.links import LinkedSite

@@ -17,12 +17,10 @@ from pydantic import BaseModel
 from kilocam.alerts.notifications import NotificationService, Occurrence
 from kilocam.alerts.notifications.rules import alert_occurrence
 from kilocam.alerts.types import Alert
-from kilocam.core import RetryDelay, now_us
-from kilocam.core.errors import skip_partial_outage
+from kilocam.core import DAY_US, RetryDelay, now_us, skip_partial_outage
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.api_model import Nothing
 from kilocam.core.types.reported_status import CameraFault
-from kilocam.core.units import DAY_US
 from kilocam.events import CameraFaultStore
 from kilocam.events.kinds.reported_events import FAULT_LABELS
 from kilocam.fleet import Document, Principal, Role

@@ -14,11 +14,10 @@ from kilocam.alerts.notifications import NotificationRule, NotificationService
 from kilocam.alerts.saved_searches import MAX_SAVED_SEARCHES
 from kilocam.alerts.types import SavedSearch
 from kilocam.alerts.watch_cache import parse_condition, report_condition
-from kilocam.core import ConfigError, KilocamError
+from kilocam.core import SECOND_US, ConfigError, KilocamError
 from kilocam.core.cache import Cache
 from kilocam.core.languages import translate
 from kilocam.core.types.api_model import Nothing
-from kilocam.core.units import SECOND_US
 from kilocam.fleet.access.caller import Caller
 from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.links import LinkedSite

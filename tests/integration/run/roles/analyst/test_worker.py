@@ -21,7 +21,7 @@ from kilocam.analysis.errors import FootageAwayError
 from kilocam.analysis.models.manifest import DETECTOR_MODEL, load_manifest
 from kilocam.analysis.retry import AwayRetry
 from kilocam.core import CameraKey, CameraSession, Piece, Window
-from kilocam.recording.footage_server import FootageServerError
+from kilocam.recording.footage_server.errors import FootageServerError
 from kilocam.recording.log import Archive
 from kilocam.recording.log.read.batch_reader import BatchReader
 from kilocam.run.roles.analyst.worker import (
