@@ -24,7 +24,7 @@ from tests.fakes.whole_api import WholeApi, whole_api
 from tests.released.surface import Json, format_lines, includes, kinds_of
 
 from kilocam.fleet import Role
-from kilocam.fleet.access.binary_answer import BinaryAnswer
+from kilocam.fleet.access import BinaryAnswer
 from kilocam.sites.calls.admission import CALLER_HEADER, CentralCaller
 from kilocam.sites.tunnel import PROTOCOL, TUNNEL_PATH
 

@@ -9,7 +9,7 @@ Start reading at: `catalogue.py`, then `rest.py` and `operations/`.
 from kilocam.api.app import ApiServices, make_app
 from kilocam.api.catalogue import Catalogue, Endpoint
 from kilocam.api.routes.probes import HealthSources
-from kilocam.fleet.access.binary_answer import BinaryAnswer
+from kilocam.fleet.access import BinaryAnswer
 
 __all__ = [
     "ApiServices",

@@ -22,8 +22,7 @@ from kilocam.fleet import (
     TokenStore,
     Unauthenticated,
 )
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem, unauthenticated_problem
+from kilocam.fleet.access import Caller, Problem, unauthenticated_problem
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.accounts.sessions import LoginSession, SessionManager

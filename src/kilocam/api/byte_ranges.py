@@ -5,8 +5,7 @@ import re
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
-from kilocam.fleet.access.binary_answer import SizedBody
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem, SizedBody
 
 PATIENCE_S = 25.0
 """Proxies and players wait no longer for the first byte. Later requests find the finished file."""

@@ -26,8 +26,7 @@ from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import (
     Role,
 )
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import BinaryAnswer, Caller, Reach
 from kilocam.sites.forwarding.dispatcher import Dispatcher, Runs
 
 MAX_BODY_BYTES = 1 << 20

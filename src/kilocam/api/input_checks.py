@@ -16,8 +16,7 @@ from pydantic_core import CoreSchema
 from kilocam.api.catalogue import Endpoint
 from kilocam.api.problems import validation_problem
 from kilocam.api.text_limits import MAX_LONG_TEXT_LENGTH, Schema, check_text_lengths
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 
 
 class _Repeatable:

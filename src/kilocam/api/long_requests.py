@@ -13,7 +13,7 @@ from pydantic_core import to_jsonable_python
 from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 
 IdempotencyKey = Annotated[
     str | None,

@@ -18,7 +18,7 @@ from kilocam.api.authentication import CallerAuthenticator, refuse_cross_site
 from kilocam.api.catalogue import Catalogue
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.route_set import RouteSet
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 
 if TYPE_CHECKING:
     from kilocam.api.mcp_tools import McpTools

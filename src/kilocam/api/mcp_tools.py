@@ -46,9 +46,7 @@ from kilocam.api.catalogue import Catalogue, Endpoint, close_body
 from kilocam.api.input_checks import call_endpoint, read_query
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.text_limits import add_text_limits
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller, role_allows
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import BinaryAnswer, Caller, Problem, role_allows
 
 SCHEME = "kilocam://"
 MAX_TEXT_BYTES = 256 << 10

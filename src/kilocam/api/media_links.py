@@ -22,8 +22,7 @@ from kilocam.api.route_set import RouteSet
 from kilocam.core import CameraKey, now_us
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Principal, Role, Unauthenticated
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import BinaryAnswer, Caller
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.recording.playback import CONTENT_TYPE, MediaUrlRefused, NoSuchSegment, Playback

@@ -11,7 +11,7 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from kilocam.api.catalogue import MAX_BODY_BYTES
 from kilocam.api.problems import problem_response
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 
 IS_HEAD = "kilocam.is_head"
 """A key in the ASGI scope of a GET request that stands for a HEAD request."""

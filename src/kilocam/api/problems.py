@@ -13,7 +13,7 @@ from starlette.routing import Match
 
 from kilocam.core import ConfigError, KilocamError, format_time, redact_url_paths
 from kilocam.fleet import InvalidField
-from kilocam.fleet.access.problem import Problem, unauthenticated_problem
+from kilocam.fleet.access import Problem, unauthenticated_problem
 from kilocam.recording.playback import NoFootage
 
 log = logging.getLogger(__name__)

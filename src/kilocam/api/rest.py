@@ -40,10 +40,8 @@ from kilocam.api.sse import (
     wants_sse,
 )
 from kilocam.core import KilocamError
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import BinaryAnswer, Caller, Problem
 from kilocam.fleet.access.long_calls import OperationStatus
-from kilocam.fleet.access.problem import Problem
 
 _Endpoint = Endpoint[BaseModel, object]
 _AccessCheck = Callable[[], Awaitable[None]]

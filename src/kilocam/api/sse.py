@@ -16,7 +16,7 @@ from starlette.responses import Response, StreamingResponse
 
 from kilocam.api.openapi import query_parameters
 from kilocam.core import KilocamError
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 
 SSE_CONTENT = {"content": {"text/event-stream": {"schema": {"type": "string"}}}}
 """OpenAPI description of such a response."""

@@ -7,7 +7,7 @@ from pydantic import Field
 
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events.visibility.stream_choice import StreamParams
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 from kilocam.media.codecs.fisheye import DewarpedArea
 from kilocam.recording.playback import ViewOptions
 

@@ -52,8 +52,7 @@ from kilocam.events.visual_search.picture_checks.types import (
     ReportProgress,
 )
 from kilocam.fleet import Camera, CameraZone, Role
-from kilocam.fleet.access.caller import Caller, role_allows
-from kilocam.fleet.access.problem import Problem, check_time_order
+from kilocam.fleet.access import Caller, Problem, check_time_order, role_allows
 from kilocam.fleet.access.rate_limit import RateLimit
 
 MAX_READS = 120

@@ -33,7 +33,7 @@ from kilocam.events.retention.storage_reports import StorageReport, forget_repor
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.fleet import AddressCipher, AuditLog, Fleet, Principal, Role, load_camera_rules
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.linked_sites import SiteDirectory
 from kilocam.fleet.machines.admin import MachineAdmin

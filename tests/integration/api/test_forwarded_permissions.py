@@ -9,7 +9,7 @@ from tests.fakes.whole_api import SPAN, ok
 from tests.integration.api.test_permissions import EXPECTED, USERS, build_request, is_denied
 
 from kilocam.fleet import Principal, Role
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.sites.calls.admission import CentralCaller
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.full]

@@ -18,8 +18,7 @@ from kilocam.core.network.certificates import PEM, ensure_certificate, list_host
 from kilocam.core.settings.http import HttpSettings, split_address
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import InvalidField, Principal, Role
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 
 NOW = datetime.now(UTC)
 

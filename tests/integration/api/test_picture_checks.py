@@ -27,8 +27,7 @@ from kilocam.events.visual_search.picture_checks.endpoint_model import EndpointV
 from kilocam.events.visual_search.picture_checks.service import PictureCheckService
 from kilocam.events.visual_search.picture_checks.types import ActionRequest, PictureRequest
 from kilocam.fleet import FleetNotFound, Principal, Role
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.recording.log import Archive
 from kilocam.recording.playback import MediaUrlKeys, Playback
 

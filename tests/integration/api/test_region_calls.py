@@ -10,8 +10,7 @@ from tests.fakes.whole_api import T0, ok, refused_field
 from kilocam.core import format_time
 from kilocam.core.units import DAY_US
 from kilocam.fleet import Principal, Role
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.sites.calls.region_calls import CENTRAL, SILENT_S
 
 pytestmark = pytest.mark.asyncio

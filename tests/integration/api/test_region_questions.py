@@ -23,7 +23,7 @@ from kilocam.core import format_time
 from kilocam.events.kinds.analysis_results import EmbeddingOutcome
 from kilocam.events.reports.digest.daily_digest import DigestService
 from kilocam.fleet import Principal, Role
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.run.roles.api.notifying import regional_digest_mailer
 from kilocam.sites.calls import region_calls as regions
 from kilocam.sites.regions.questions import inquiries

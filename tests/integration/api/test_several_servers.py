@@ -24,7 +24,7 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.metrics import Metrics
 from kilocam.core.settings import Settings
 from kilocam.fleet import SYSTEM, Principal, Role
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.recording.playback import NoSuchSession
 from kilocam.run.installation.first_token import create_first_token

@@ -16,8 +16,7 @@ from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.draining import Drain, DrainMiddleware
 from kilocam.api.routes.tunnel_route import TunnelRoute
 from kilocam.fleet import SYSTEM, Principal, Role
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.sites.calls.admission import CentralCaller
 from kilocam.sites.calls.links import SiteLinks, SiteSilent

@@ -11,7 +11,7 @@ from tests.integration.fleet.conftest import FleetFixture
 from kilocam.core.database import TenantDatabase
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.fleet import CameraRuleStore, Principal, Role, SiteCameras, StoredRule
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.linked_sites import SiteDirectory
 from kilocam.sites.receiving.receiver import SiteCameraIn, SiteReceiver, SiteReport

@@ -7,8 +7,7 @@ import pytest
 
 from kilocam.api import byte_ranges
 from kilocam.api.byte_ranges import choose_part, wait_for_body
-from kilocam.fleet.access.binary_answer import SizedBody
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem, SizedBody
 
 
 async def read(start: int, end: int) -> AsyncGenerator[bytes, None]:

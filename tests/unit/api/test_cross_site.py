@@ -4,7 +4,7 @@ import pytest
 from starlette.requests import Request
 
 from kilocam.api.authentication import refuse_cross_site
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 
 PAGE = "https://cams.example.org"
 

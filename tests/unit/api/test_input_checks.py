@@ -4,7 +4,7 @@ import pytest
 
 from kilocam.api.endpoints.events.events import ListEvents
 from kilocam.api.input_checks import read_query
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 
 FIELDS = ListEvents.model_fields
 

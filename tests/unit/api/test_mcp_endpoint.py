@@ -20,9 +20,7 @@ from kilocam.api.middleware import BodyLimitMiddleware
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import SYSTEM, Keyring, Principal, Role
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import BinaryAnswer, Caller, Problem
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.accounts.sessions import SessionManager
 

@@ -1,8 +1,7 @@
 from kilocam.api.catalogue import Catalogue, EndpointSet, endpoint
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Role
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import BinaryAnswer, Caller
 
 
 class Name(ApiModel):

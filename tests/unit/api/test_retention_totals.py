@@ -9,7 +9,7 @@ from kilocam.api.endpoints.storage import RetentionEndpoints
 from kilocam.core.settings import StorageSettings
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import Principal, Role
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 
 
 @pytest.mark.asyncio

@@ -17,7 +17,7 @@ from kilocam.api.text_limits import (
     add_text_limits,
     check_text_lengths,
 )
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 from kilocam.fleet.camera_logins import mark_login
 
 

@@ -14,7 +14,7 @@ from kilocam.ask.reads.local_reads import LocalReads
 from kilocam.events import EventFilter
 from kilocam.events.errors import DayNotStored
 from kilocam.fleet import Principal, Role
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.access.rate_limit import RateLimit
 
 pytestmark = pytest.mark.asyncio

@@ -11,8 +11,7 @@ from kilocam.api.catalogue import Endpoint
 from kilocam.core import CameraKey
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import Role
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import BinaryAnswer, Problem
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.forwarding.playlists import rewrite_playlist
 from kilocam.sites.forwarding.site_calls import MAX_ANSWER_BYTES, SiteCalls

@@ -21,7 +21,7 @@ from kilocam.core.types.reported_status import (
 )
 from kilocam.events import CameraWindowCounts, EventQueries
 from kilocam.fleet import Fleet, FleetUnavailable
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 
 _FRESH_US = 2 * SECOND_US
 _DATABASE_S = 4.0

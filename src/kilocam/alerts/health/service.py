@@ -25,7 +25,7 @@ from kilocam.alerts.notifications.problems.published import PublishedProblems
 from kilocam.core import SECOND_US, Clock, KilocamError, RetryDelay
 from kilocam.core.cache import SharedResults
 from kilocam.fleet import SYSTEM, Fleet
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 
 _CHECK_S = 6.0
 _WATCH_EVERY_S = 30.0

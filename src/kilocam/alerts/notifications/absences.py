@@ -23,7 +23,7 @@ from kilocam.alerts.watch_cache import report_failed_check
 from kilocam.core import DAY_US, MINUTE_US, SECOND_US, Span, backoff, format_time
 from kilocam.core.background import cancel_tasks
 from kilocam.fleet import Principal
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 
 CHECK_S = 2
 """The pause between two looks at the clock."""

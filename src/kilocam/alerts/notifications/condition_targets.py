@@ -18,8 +18,7 @@ from kilocam.core.types.object_classes import PACKAGE, UNKNOWN
 from kilocam.events import InvalidEventRequest, stored_labels
 from kilocam.events.kinds.model_states import VISION_MODEL
 from kilocam.fleet import CameraZone, InvalidField, Principal, Role
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem, Reach
 from kilocam.fleet.plates.lists import PlateList
 
 _NOTHING = Condition()

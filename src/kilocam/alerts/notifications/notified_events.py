@@ -8,7 +8,7 @@ from kilocam.events import Event, EventQueries
 from kilocam.events.reports.story.facts import NO_PATH, ObjectPath, PathStore
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Principal
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
 from kilocam.recording.playback import Playback
 

@@ -46,8 +46,7 @@ from kilocam.fleet import (
     Principal,
     Role,
 )
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem, Reach
 from kilocam.fleet.access.tenant_reach import NetworkGuard
 
 _ANSWER_S = 10.0

@@ -31,7 +31,7 @@ from kilocam.core import now_us
 from kilocam.core.languages import ENGLISH, use_language
 from kilocam.core.types.api_model import ApiModel, ChosenId, Language, Moment
 from kilocam.fleet import CameraZone, InvalidField, Principal, Role, missing_document
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 
 
 class OneNotificationRule(ApiModel):

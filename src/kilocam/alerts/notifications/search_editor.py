@@ -14,7 +14,7 @@ from kilocam.core.languages import translate, use_language
 from kilocam.events import InvalidEventRequest
 from kilocam.events.kinds.reported_events import FAULT_LABELS
 from kilocam.fleet import InvalidField, InvalidFleetRequest, Principal, Role
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 
 
 @dataclass(frozen=True, slots=True)

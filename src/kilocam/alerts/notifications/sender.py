@@ -35,7 +35,7 @@ from kilocam.fleet import (
     Principal,
     hash_secret,
 )
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.accounts import UserDirectory
 
 if TYPE_CHECKING:  # it loads the decoders, and the control process imports this package

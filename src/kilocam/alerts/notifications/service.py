@@ -37,7 +37,7 @@ from kilocam.fleet import (
     InvalidField,
     Principal,
 )
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.accounts import UserDirectory
 
 if TYPE_CHECKING:  # it loads the decoders, and the control process imports this package

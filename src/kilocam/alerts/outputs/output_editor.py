@@ -25,7 +25,7 @@ from kilocam.core.settings import StreamSettings
 from kilocam.core.settings.outputs import SaslMechanism
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import AddressCipher, DecryptionFailed, Fleet, InvalidField, parse_duration_field
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.access.tenant_reach import NetworkGuard
 
 _Kind = Literal["webhook", "mqtt", "kafka", "parquet"]

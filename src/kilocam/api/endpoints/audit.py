@@ -13,9 +13,7 @@ from kilocam.core import format_time
 from kilocam.core.languages import use_language
 from kilocam.core.types.api_model import ApiModel, Language, Moment
 from kilocam.fleet import AuditEntry, AuditLog, DocumentStore, ListPage, Role
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import check_time_order
+from kilocam.fleet.access import BinaryAnswer, Caller, check_time_order
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.audit_text.wording import (
     CSV_COLUMNS,

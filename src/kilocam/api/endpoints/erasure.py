@@ -11,7 +11,7 @@ from kilocam.core.types.api_model import ApiModel, RangeIn
 from kilocam.events.retention.erasure_orders import ErasureOrder, refuse_if_held
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import InvalidField, Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.sites.erasure.preview import ErasurePreview
 from kilocam.sites.erasure.site_erasures import Reason, SiteErasures

@@ -25,7 +25,7 @@ from kilocam.core import KilocamError, format_time
 from kilocam.core.operations import NewOperation
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.access.long_calls import LongCalls, OperationStatus
 
 OUTPUT_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {

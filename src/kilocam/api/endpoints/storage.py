@@ -32,7 +32,7 @@ from kilocam.events.retention.store_reports import StoreReport, store_problems, 
 from kilocam.fleet import (
     Role,
 )
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.reports import ReportReader
 
 

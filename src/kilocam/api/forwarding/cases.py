@@ -10,8 +10,7 @@ from kilocam.api.endpoints.system.operation_states import ListOperations, Operat
 from kilocam.core.types.api_model import Nothing
 from kilocam.events.cases.keep_footage import KeepFootage
 from kilocam.fleet import InvalidField, Role
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem, Reach
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import CENTRAL, Regions, central_id, locate
 from kilocam.sites.forwarding.dispatcher import Dispatcher, Functions, central_status, key_header

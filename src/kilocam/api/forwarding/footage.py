@@ -17,9 +17,7 @@ from kilocam.core import KilocamError, Span, merge_spans, now_us, parse_time
 from kilocam.core.types.api_model import RangeIn
 from kilocam.events.cases.exports import while_masks_hold
 from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.fleet.access.binary_answer import BinaryAnswer, SizedBody
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import BinaryAnswer, Caller, Problem, SizedBody
 from kilocam.recording.playback import CONTENT_TYPE, MediaUrlKeys
 from kilocam.sites.calls.links import LinkedSite, SiteSilent
 from kilocam.sites.forwarding.playlists import rewrite_playlist

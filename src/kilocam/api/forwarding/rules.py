@@ -17,8 +17,7 @@ from kilocam.api.endpoints.events.rules import (
     RulesOfCamera,
 )
 from kilocam.core.types.object_classes import PACKAGE
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.rules import RuleTitle
 from kilocam.fleet.site_cameras import SITE_MASK_NAME
 from kilocam.sites.calls.links import LinkedSite

@@ -19,8 +19,7 @@ from kilocam.api.endpoints.cameras.cameras import (
 from kilocam.cameras.setup.camera_editor import AddCamera, ChangeCamera
 from kilocam.core import SITE_SCHEME, url_scheme
 from kilocam.fleet import FleetNotFound, InvalidField, SiteCameras, id_from_name
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.forwarding.dispatcher import need_admin
 from kilocam.sites.forwarding.site_calls import AnyEndpoint, SiteCalls, site_deadline

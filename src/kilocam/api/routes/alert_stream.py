@@ -27,8 +27,7 @@ from kilocam.core.types.api_model import ApiModel
 from kilocam.events import ChangeFeed
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem, Reach
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.alerts.alert_reader import AlertReader, resume_number
 

@@ -18,8 +18,8 @@ from kilocam.api.endpoints.events.added_events import AddEvent
 from kilocam.api.middleware import IS_HEAD
 from kilocam.api.route_set import RouteSet
 from kilocam.fleet import Principal, Role
+from kilocam.fleet.access import Problem
 from kilocam.fleet.access.peers import ApiPeers
-from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.event_addresses import EventAddressStore
 

@@ -48,7 +48,7 @@ from kilocam.events import (
 from kilocam.events.public_event import event_out
 from kilocam.events.visibility.camera_lookup import CameraLookup, permitted_cameras
 from kilocam.fleet import FleetUnavailable, Role
-from kilocam.fleet.access.caller import Reach
+from kilocam.fleet.access import Reach
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.event_feed import Changed, EventFollower, RegionalFeed
 

@@ -31,8 +31,7 @@ from kilocam.core import CameraKey
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.stream_choice import StreamRequest
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem, Reach
 from kilocam.recording.playback import AccessCheck, LiveInit, LiveMessage, Playback, ViewOptions
 from kilocam.sites.forwarding.live import LiveAdmission, SiteLiveStreams
 from kilocam.sites.forwarding.site_calls import SiteCalls

@@ -18,7 +18,7 @@ from kilocam.api.routes.websocket import (
     closing_on_error,
     send_until_disconnect,
 )
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 
 
 @dataclass(frozen=True, slots=True)

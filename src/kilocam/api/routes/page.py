@@ -8,7 +8,7 @@ from starlette.staticfiles import StaticFiles
 from starlette.types import Scope
 from typing_extensions import override
 
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 
 _CACHE_FOREVER = "public, max-age=31536000, immutable"
 

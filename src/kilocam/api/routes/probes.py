@@ -23,7 +23,7 @@ from kilocam.fleet import (
     SYSTEM,
     Role,
 )
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 
 _log = logging.getLogger(__name__)
 

@@ -31,7 +31,7 @@ from kilocam.fleet import (
     Role,
     Unauthenticated,
 )
-from kilocam.fleet.access.binary_answer import BinaryAnswer
+from kilocam.fleet.access import BinaryAnswer
 from kilocam.fleet.access.rate_limit import GuessLimit
 from kilocam.fleet.accounts import verify_password
 from kilocam.fleet.accounts.sessions import SessionManager

@@ -11,8 +11,7 @@ from kilocam.api.route_set import RouteSet
 from kilocam.core import CameraKey, now_us
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Principal, Role
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import BinaryAnswer, Caller
 from kilocam.recording.playback import (
     MEDIA_PATH,
     UNMASKED_VIEW,

@@ -21,9 +21,8 @@ from kilocam.cameras.onvif.controls import CameraControls
 from kilocam.cameras.onvif.speaker import CameraSpeaker
 from kilocam.core import CameraKey, KilocamError, check_id
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Problem, Reach
 from kilocam.fleet.access.peers import ApiPeers
-from kilocam.fleet.access.problem import Problem
 from kilocam.sites.forwarding.live import SiteSpeaker, open_site_speaker
 from kilocam.sites.forwarding.site_calls import SiteCalls
 

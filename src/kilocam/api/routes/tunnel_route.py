@@ -14,7 +14,7 @@ from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.route_set import RouteSet
 from kilocam.core import KilocamError
 from kilocam.fleet import Role, Unauthenticated
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.sites.calls.links import SiteLinks
 from kilocam.sites.tunnel import HELLO_S, PROTOCOL, TUNNEL_PATH, Tunnel
 

@@ -16,7 +16,7 @@ from kilocam.api.routes.sign_in import SignedIn
 from kilocam.core import KilocamError, now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import DEFAULT_TENANT, DisplayName, InvalidField, Principal, Unauthenticated
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 from kilocam.fleet.access.rate_limit import GuessLimit
 from kilocam.fleet.accounts import Credentials, OidcClient, Passkeys, UserDirectory, user_id
 from kilocam.fleet.accounts.sessions import LINK_US, SessionManager

@@ -12,7 +12,7 @@ from starlette.websockets import WebSocket, WebSocketDisconnect
 
 from kilocam.api.problems import ProblemTranslator
 from kilocam.core import KilocamError
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 
 RECHECK_S = 3.0
 """Interval of the access checks: pictures stop so soon after the user signs out."""

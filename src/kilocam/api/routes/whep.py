@@ -21,8 +21,8 @@ from kilocam.api.route_set import RouteSet
 from kilocam.api.routes.live_websocket import authorise_viewer
 from kilocam.core import CameraKey
 from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.fleet.access import Problem
 from kilocam.fleet.access.peers import ApiPeers
-from kilocam.fleet.access.problem import Problem
 from kilocam.recording.playback import NoSuchSession, Playback
 from kilocam.sites.forwarding.site_calls import SiteCalls
 

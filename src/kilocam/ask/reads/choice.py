@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Any, Literal, Protocol, TypeVar
 
 from kilocam.ask.reads.local_reads import LocalReads, ReadSources
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 
 Answer = TypeVar("Answer")
 UseReads = Callable[[LocalReads], Coroutine[Any, Any, Answer]]

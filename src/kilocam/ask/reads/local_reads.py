@@ -61,7 +61,7 @@ from kilocam.events.visual_search.picture_checks.types import (
     ReportProgress,
 )
 from kilocam.fleet import CameraRuleStore, CameraZone, Fleet, FleetNotFound, load_rule_titles
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.recording.playback import Playback
 
 

@@ -15,7 +15,7 @@ from kilocam.events.errors import NoVectorSupport
 from kilocam.events.visibility.camera_lookup import permitted_cameras
 from kilocam.events.visual_search.embeddings.routes import Sighting, choose_sightings
 from kilocam.events.visual_search.embeddings.same_object import SameObjects
-from kilocam.fleet.access.problem import check_time_order
+from kilocam.fleet.access import check_time_order
 
 DEFAULT_WAIT_S = 3.0
 """For embeddings that are missing."""

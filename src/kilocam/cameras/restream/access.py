@@ -36,8 +36,7 @@ from kilocam.fleet import (
     Unauthenticated,
     hash_secret,
 )
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem, Reach
 from kilocam.fleet.access.rate_limit import RateLimit
 
 MAX_GUESSES = 10

@@ -24,7 +24,7 @@ from kilocam.cameras.restream.streams import (
 )
 from kilocam.cameras.restream.udp import UdpSender
 from kilocam.core import KilocamError
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 from kilocam.media.rtsp import (
     NEED_DATA,
     AccessRequested,

@@ -10,7 +10,7 @@ from kilocam.cameras.restream.streams import SharedStreams
 from kilocam.core import SECOND_US, KilocamError, SystemClock
 from kilocam.core.cache import Cache
 from kilocam.core.token_bucket import TokenBucket
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 
 MAX_WAITING, MAX_WAITING_OF_ADDRESS = 1000, 200
 """Connections that are not admitted yet. A further one replaces the oldest."""

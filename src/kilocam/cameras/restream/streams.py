@@ -16,7 +16,7 @@ from typing import Protocol
 from kilocam.cameras.restream.recorded_gop import read_recorded_gop
 from kilocam.core import SECOND_US, CameraKey, CameraSession, KilocamError, Piece, url_scheme
 from kilocam.core.background import cancel_tasks
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 from kilocam.media.rtsp import ChannelMap, RelayedMedia, map_channels
 from kilocam.recording.footage_server import FollowPieces
 from kilocam.recording.log import Archive

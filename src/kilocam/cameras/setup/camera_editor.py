@@ -26,7 +26,7 @@ from kilocam.fleet import (
     share_login,
     with_login,
 )
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.access.tenant_reach import NetworkGuard, address_check
 
 DetectUrl = Annotated[

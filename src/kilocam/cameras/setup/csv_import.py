@@ -38,9 +38,8 @@ from kilocam.fleet import (
     id_from_name,
     read_camera_csv,
 )
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.access.long_calls import LongCalls
-from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.camera_csv import COLUMNS, NAME_COLUMNS, CsvCameras
 from kilocam.fleet.csv_values import is_placeholder, read_keep, read_number, read_switch

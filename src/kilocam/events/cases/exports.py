@@ -10,10 +10,8 @@ from kilocam.core.operations import Finished, NewOperation, OperationKind, Opera
 from kilocam.core.operations.store import missing_operation
 from kilocam.events.cases.store import CaseStore
 from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import BinaryAnswer, Caller, Problem
 from kilocam.fleet.access.long_calls import In, LongCalls, OperationStatus, Prepare, may_see
-from kilocam.fleet.access.problem import Problem
 from kilocam.recording.evidence import EXPORT_PREFIX, ExportsFull, OperationFiles, StoredFile
 from kilocam.recording.playback import ViewOptions
 

@@ -23,9 +23,8 @@ from kilocam.fleet import (
     SiteCameras,
     random_id,
 )
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Problem, Reach
 from kilocam.fleet.access.long_calls import LongCalls
-from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.documents import change_document, put_document
 from kilocam.recording.evidence import (
     Case,

@@ -16,7 +16,7 @@ from kilocam.fleet import (
     missing_document,
     parse_duration_field,
 )
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.accounts import UserDirectory, hash_password
 from kilocam.recording.evidence import (
     Case,

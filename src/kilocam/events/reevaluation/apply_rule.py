@@ -10,9 +10,8 @@ from kilocam.core.operations import Finished, NewOperation, NextStep, OperationK
 from kilocam.core.types.api_model import RangeIn
 from kilocam.events import RuleHitStore
 from kilocam.fleet import Fleet, Role, load_rule_titles
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller, Problem, check_time_order
 from kilocam.fleet.access.long_calls import LongCalls
-from kilocam.fleet.access.problem import Problem, check_time_order
 
 _KIND = "apply_rule"
 _MAX_DAYS = 366

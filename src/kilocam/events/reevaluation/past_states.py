@@ -13,9 +13,8 @@ from kilocam.core.types.operation_kinds import HISTORY_KIND
 from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import InvalidField, Role
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.access.long_calls import LongCalls
-from kilocam.fleet.access.problem import Problem
 
 PAST_DAYS = 2
 """Two days include all of yesterday."""

@@ -22,8 +22,7 @@ from kilocam.events.retention.rule_store import (
 )
 from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.fleet import SYSTEM, Fleet, InvalidField, Role
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.reports import ReportReader
 
 _BUILT_IN = StorageSettings()

@@ -8,7 +8,7 @@ from pydantic import BaseModel
 from kilocam.core.operations import NewOperation
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.operation_kinds import ERASE_KIND
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 from kilocam.recording.types.erasures import Erasure
 
 _MAX_NAMED = 10

@@ -25,7 +25,7 @@ from kilocam.fleet import (
     OptionalName,
     parse_duration_field,
 )
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 
 _Duration = Annotated[str | None, Field(max_length=30)]
 

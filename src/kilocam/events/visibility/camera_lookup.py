@@ -37,8 +37,7 @@ from kilocam.events.plates.disclosure import (
 from kilocam.events.visibility.mask_access import MaskAccess, sees_unmasked
 from kilocam.events.visibility.stream_choice import StreamChooser, StreamRequest
 from kilocam.fleet import CameraRuleStore, Fleet, FleetNotFound, FleetUnavailable
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.names.known_names import NO_PEOPLE, KnownNames, KnownPeople
 from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.plates.lists import PlateDirectory

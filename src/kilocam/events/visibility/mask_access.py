@@ -14,9 +14,8 @@ from kilocam.core.failures import task_failure
 from kilocam.core.files import write_atomic
 from kilocam.core.types.camera_rules import REDACT_ALL, Redactions
 from kilocam.fleet import FleetNotFound, Role
+from kilocam.fleet.access import Caller, Problem, role_allows
 from kilocam.fleet.access.added_masks import added_masks
-from kilocam.fleet.access.caller import Caller, role_allows
-from kilocam.fleet.access.problem import Problem
 from kilocam.recording.playback import UNALTERED_VIEW, UNMASKED_VIEW, ViewOptions, masked_view
 from kilocam.recording.types.sub_streams import camera_of
 

@@ -19,8 +19,7 @@ from kilocam.events.visual_search.picture_checks.types import (
     PictureResult,
     ReportProgress,
 )
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.media.codecs import ObjectCrop
 from kilocam.recording.playback import UNALTERED_VIEW, Playback, PlaybackError, ViewOptions
 

@@ -16,8 +16,7 @@ from kilocam.events.visual_search.embeddings.same_object import (
     SameObjects,
     SameObjectSearch,
 )
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.documents import DocumentStore
 from kilocam.fleet.privacy import load_privacy_switches
 

@@ -13,7 +13,7 @@ from kilocam.core import CameraKey, Span, now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.reported_status import CameraStatusSource
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 from kilocam.recording.playback import Playback, ViewOptions
 from kilocam.recording.types.sub_streams import StreamFit, sub_stream_key
 

@@ -5,3 +5,19 @@ the start of operations for a caller.
 Never does: read a request or write an answer; `api` does that.
 Start reading at: `caller.py`.
 """
+
+from kilocam.fleet.access.binary_answer import BinaryAnswer, SizedBody
+from kilocam.fleet.access.caller import NO_CAMERA, Caller, Reach, role_allows
+from kilocam.fleet.access.problem import Problem, check_time_order, unauthenticated_problem
+
+__all__ = [
+    "NO_CAMERA",
+    "BinaryAnswer",
+    "Caller",
+    "Problem",
+    "Reach",
+    "SizedBody",
+    "check_time_order",
+    "role_allows",
+    "unauthenticated_problem",
+]

@@ -10,8 +10,8 @@ from pydantic import BaseModel, Field
 from kilocam.core.settings import EdgeSettings
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.fleet import Principal, Role
-from kilocam.fleet.access.caller import ROLE_RANK, role_allows
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem, role_allows
+from kilocam.fleet.access.caller import ROLE_RANK
 
 CALLER_HEADER = "kilocam-caller"
 _LINE_BYTES = 6000

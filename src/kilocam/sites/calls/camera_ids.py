@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable
 from typing import Any
 
-from kilocam.fleet.access.caller import NO_CAMERA
+from kilocam.fleet.access import NO_CAMERA
 from kilocam.sites.calls.links import LinkedSite
 
 _ID_FIELD = re.compile(r"(?:\w+_)?cameras?|permitted")

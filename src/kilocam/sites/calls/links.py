@@ -19,8 +19,7 @@ from websockets.asyncio.client import ClientConnection
 
 from kilocam.core import CameraKey
 from kilocam.events.visibility.mask_access import MaskAccess
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
 from kilocam.fleet.privacy import SWITCH_NAMES, load_privacy_switches
 from kilocam.recording.types.sub_streams import camera_of

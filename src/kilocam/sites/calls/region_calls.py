@@ -17,8 +17,7 @@ from pydantic import BaseModel, Field, TypeAdapter
 from kilocam.core import KilocamError
 from kilocam.core.background import cancel_tasks
 from kilocam.fleet import Fleet, InvalidField, Role
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.sites.calls.camera_ids import from_site, to_site
 from kilocam.sites.calls.links import LinkedSite, SiteLinks
 

@@ -14,9 +14,8 @@ from kilocam.core import KilocamError, RetryDelay, check_id, skip_partial_outage
 from kilocam.core.operations import OperationState
 from kilocam.events.retention.erasure_orders import ErasureOrder, HoldingCase
 from kilocam.fleet import Principal, Role, SiteCameras
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.access.long_calls import LongCalls
-from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions, central_id
 from kilocam.sites.erasure.preview import ALWAYS_UNREACHABLE, ErasurePreview, LocalPreview

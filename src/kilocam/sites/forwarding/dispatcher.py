@@ -13,10 +13,8 @@ from typing import Any, Literal, TypeAlias
 from pydantic import BaseModel
 
 from kilocam.fleet import InvalidField
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import BinaryAnswer, Caller, Problem
 from kilocam.fleet.access.long_calls import OperationStatus
-from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.access.rate_limit import ConcurrencyLimit
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions, central_id, locate

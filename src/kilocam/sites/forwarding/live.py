@@ -15,7 +15,7 @@ from pydantic import BaseModel, Field
 
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.recording.playback import LiveFragment, LiveInit, LiveMessage, ViewOptions
 from kilocam.recording.playback.live_broadcaster import IDLE_S, ViewerGroup, ViewerQueue
 from kilocam.sites.calls.camera_ids import site_camera_id

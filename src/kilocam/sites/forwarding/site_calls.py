@@ -20,9 +20,7 @@ from websockets.exceptions import ConnectionClosed
 
 from kilocam.core import format_time
 from kilocam.core.types.api_model import Nothing
-from kilocam.fleet.access.binary_answer import BinaryAnswer, SizedBody
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import BinaryAnswer, Caller, Problem, SizedBody
 from kilocam.sites.calls.camera_ids import from_site, site_camera_id, to_site
 from kilocam.sites.calls.links import LinkedSite, SiteLinks, SiteSilent
 

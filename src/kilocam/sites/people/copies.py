@@ -26,8 +26,7 @@ from kilocam.core.types.api_model import Nothing
 from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.events.store.faces import EventFaceStore, clear_person
 from kilocam.fleet import SYSTEM, DocumentStore, FleetConflict, FleetNotFound, Principal, Role
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.documents import Document
 from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.people.store import PeopleStore

@@ -17,8 +17,7 @@ from kilocam.events.store.faces import EventFaceStore
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.people.copies import FaceNumbers, PersonId
 

@@ -16,9 +16,8 @@ from kilocam.core.operations import (
 )
 from kilocam.core.types.api_model import ApiModel, RangeIn
 from kilocam.fleet import FootageRequest, Role, SiteCameras
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.access.long_calls import LongCalls
-from kilocam.fleet.access.problem import Problem
 from kilocam.sites.calls.region_calls import Regions
 
 

@@ -27,9 +27,8 @@ from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.events.kinds.event_attributes import ATTRIBUTES
 from kilocam.events.public_event import SiteEventIn
 from kilocam.fleet import SiteCameraNames, SiteCameras
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.access.peers import ApiPeers
-from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
 from kilocam.recording.log import tolerated_ahead_us
 from kilocam.sites.link_health import note_clock

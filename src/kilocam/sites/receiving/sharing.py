@@ -11,8 +11,8 @@ from kilocam.core.types.reported_status import (
     CameraStatusSource,
     ReportedCameraStatus,
 )
+from kilocam.fleet.access import Problem
 from kilocam.fleet.access.peers import ApiPeers
-from kilocam.fleet.access.problem import Problem
 
 _AWAY_US = 30_000_000
 """A site reports every few seconds; after so long without a report, it is away."""

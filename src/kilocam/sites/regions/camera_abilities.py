@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Collection, Sequence
 from kilocam.alerts.abilities import AbilityReader, CameraAbility
 from kilocam.alerts.checker import EventJudge
 from kilocam.core.types.api_model import Nothing
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.site_setups import SiteSetups, copy_caller

@@ -9,8 +9,7 @@ from dataclasses import replace
 from typing import Protocol, TypeVar
 
 from kilocam.events import EventFilter
-from kilocam.fleet.access.caller import NO_CAMERA, Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import NO_CAMERA, Caller, Problem
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import CENTRAL, Regions
 

@@ -27,7 +27,7 @@ from kilocam.events import (
     matches_filter,
 )
 from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.sites.regions.event_lookup import RegionEvent

@@ -13,8 +13,7 @@ from kilocam.events.plates.search import PlateSearch
 from kilocam.events.search.event_queries import MAX_PAGE_SIZE
 from kilocam.events.types import ResultPage
 from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.sites.calls.region_calls import CENTRAL, PLATES_OFF, Regions
 from kilocam.sites.regions.camera_split import CameraSplit, split_cameras
 from kilocam.sites.regions.event_lookup import RegionEvent

@@ -13,8 +13,7 @@ from kilocam.core.background import cancel_tasks
 from kilocam.events import Event, EventQueries, EventsNotFound
 from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.camera_split import refuse_if_silent

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from kilocam.core import KilocamError
 from kilocam.core.types.api_model import Nothing
 from kilocam.events.imported_ranges import ImportedExtent, ImportedRanges
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.site_setups import copy_caller

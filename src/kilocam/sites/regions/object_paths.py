@@ -11,7 +11,7 @@ from pydantic import Field
 from kilocam.core import KilocamError
 from kilocam.events import Event
 from kilocam.events.reports.story.facts import ObjectPath, PathStore
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions
 

@@ -16,7 +16,7 @@ from kilocam.alerts.notifications.problems.findings import (
 from kilocam.core import KilocamError
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import Principal, Role
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions
 

@@ -11,8 +11,7 @@ from typing import Generic, Protocol, TypeVar
 from kilocam.core import KilocamError
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import Nothing
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import RegionCall
 

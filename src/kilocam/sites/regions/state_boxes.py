@@ -12,7 +12,7 @@ from kilocam.core.types.api_model import Nothing
 from kilocam.events.kinds.state_boxes import PresentState, StateBox
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import Document, Fleet
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.site_setups import SiteSetups

@@ -6,8 +6,7 @@ from collections.abc import Awaitable, Callable, Collection, Sequence
 from kilocam.ask.reads.local_reads import load_drawn_rules
 from kilocam.core import KilocamError
 from kilocam.core.types.api_model import Nothing
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.rules import CameraRuleStore, CameraZone
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions

@@ -25,7 +25,7 @@ from kilocam.events.reports.review.types import (
 from kilocam.events.search.clock_times import local_time_us
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Fleet
-from kilocam.fleet.access.caller import NO_CAMERA, Caller
+from kilocam.fleet.access import NO_CAMERA, Caller
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.sites.regions.camera_split import join_keys, split_cameras, unite

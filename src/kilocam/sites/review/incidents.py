@@ -18,8 +18,7 @@ from kilocam.events.visibility.camera_lookup import (
     refuse_unknown_cameras,
 )
 from kilocam.fleet import Fleet, InvalidField
-from kilocam.fleet.access.caller import NO_CAMERA, Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import NO_CAMERA, Caller, Problem
 from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.sites.regions.camera_split import CameraSplit, refuse_if_silent, split_cameras
 from kilocam.sites.regions.pages import (

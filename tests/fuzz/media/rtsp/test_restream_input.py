@@ -6,7 +6,7 @@ from contextlib import suppress
 from tests.fakes.pieces import track
 
 from kilocam.cameras.restream.access import parse_stream_address
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 from kilocam.media.rtsp import (
     NEED_DATA,
     AccessRequested,

@@ -23,7 +23,7 @@ from kilocam.events import CameraFaultStore, CameraWindowCounts
 from kilocam.events.kinds.reported_events import FaultVerdict
 from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.fleet import SYSTEM, Principal, Role
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.machines import MachineState
 from kilocam.fleet.machines.admin import MachineAdmin
 from kilocam.fleet.machines.states import MachineStates

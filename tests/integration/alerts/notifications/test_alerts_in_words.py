@@ -20,7 +20,7 @@ from kilocam.core import KilocamError, now_us
 from kilocam.events import WindowWriter
 from kilocam.events.visual_search.picture_checks.types import PictureModels
 from kilocam.fleet import Role, load_camera_rules
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.accounts import user_id
 
 pytestmark = pytest.mark.asyncio

@@ -10,7 +10,7 @@ from tests.integration.alerts.notifications.test_recognised import found, put_ru
 from kilocam.alerts.outputs.interfaces import BEGINNING
 from kilocam.alerts.outputs.sources import EventChangeSource
 from kilocam.core import format_time, parse_time
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 
 pytestmark = pytest.mark.asyncio
 

@@ -20,7 +20,7 @@ from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.core import KilocamError
 from kilocam.events import CameraFaultStore, InvalidEventRequest
 from kilocam.events.kinds.reported_events import FaultVerdict
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.accounts import user_id
 from kilocam.sites.regions.alerts.alert_news import drop_copies
 from kilocam.sites.regions.alerts.notification_feed import _RegionCursor

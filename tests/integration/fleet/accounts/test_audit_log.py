@@ -12,7 +12,7 @@ from tools.api_description import describe_api
 import kilocam.api
 from kilocam.core import format_time, now_us
 from kilocam.fleet import AuditEntry, Role
-from kilocam.fleet.access.binary_answer import BinaryAnswer
+from kilocam.fleet.access import BinaryAnswer
 from kilocam.fleet.audit_text.sentences import SENTENCES
 
 

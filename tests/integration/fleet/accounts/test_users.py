@@ -10,7 +10,7 @@ from tests.fakes.whole_api import PASSWORD, SPAN, ok, open_api, refused_field
 
 from kilocam.core.database import Shard, TenantDatabase
 from kilocam.fleet import Keyring, Principal, Role, Unauthenticated
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 from kilocam.fleet.access.rate_limit import GuessLimit
 from kilocam.fleet.accounts import user_id
 from kilocam.fleet.accounts.passwords import code_generator

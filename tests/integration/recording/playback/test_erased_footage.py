@@ -37,7 +37,7 @@ from kilocam.api.endpoints.health.wall import WallEndpoints
 from kilocam.cameras.restream.streams import SharedStreams
 from kilocam.core import format_time
 from kilocam.fleet import Principal, Role
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.media.codecs import DecodedPicture
 from kilocam.recording.log import Archive
 from kilocam.recording.playback import (

@@ -9,8 +9,7 @@ from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.accounts.users import UserOut, user_out
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import DisplayName, Role
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem, Reach
 from kilocam.fleet.access.rate_limit import GuessLimit
 from kilocam.fleet.accounts import Credentials, Passkeys, User, UserDirectory
 

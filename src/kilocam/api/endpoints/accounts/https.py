@@ -12,9 +12,7 @@ from kilocam.core.network.certificates import PEM, format_fingerprint
 from kilocam.core.settings.http import TlsAddress
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import InvalidField, Role
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import BinaryAnswer, Caller, Problem, Reach
 
 
 class SetHttps(ApiModel):

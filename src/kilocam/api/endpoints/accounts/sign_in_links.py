@@ -4,7 +4,7 @@ from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.core import format_time, now_us
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.accounts.sessions import LINK_US, SessionManager
 
 

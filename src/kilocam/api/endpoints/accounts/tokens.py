@@ -8,7 +8,7 @@ from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.core import format_time, now_us, parse_duration
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Fleet, Role, Token
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.fleet.accounts.token_revocations import RevocationUnstored, TokenRevoker
 

@@ -11,7 +11,7 @@ from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.events.cases.store import CaseStore
 from kilocam.fleet import DEFAULT_TENANT, DisplayName, FleetConflict, InvalidField, Role, random_id
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.accounts import Credentials, Grant, User, UserDirectory, UserRole, user_id
 
 

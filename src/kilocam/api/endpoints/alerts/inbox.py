@@ -15,7 +15,7 @@ from kilocam.api.input_checks import REPEATABLE
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 from kilocam.sites.regions.alerts.notified_events import RegionEvents
 
 

@@ -10,7 +10,7 @@ from kilocam.api.endpoints.cameras.cameras import OneCamera
 from kilocam.core import format_time, now_us
 from kilocam.core.types.api_model import ApiModel, Moment, Nothing
 from kilocam.fleet import Fleet, InvalidField, Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 
 
 class MuteCamera(OneCamera):

@@ -24,7 +24,7 @@ from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.events.kinds.sounds import SOUNDS
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 
 _MAX_PLATE_NAMES = 2000
 

@@ -21,7 +21,7 @@ from kilocam.core.types.active_hours import ActiveHours
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.fleet import DisplayName, InvalidField, Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 from kilocam.sites.regions.alerts.alert_reader import AlertReader, resume_number
 
 _MAX_ALERTS = 500

@@ -38,8 +38,7 @@ from kilocam.core.types.api_model import ApiModel, Moment
 from kilocam.events.reports.story.public_story import StoryOut, story_out
 from kilocam.events.search.back_translation import translate_back
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem, Reach
 from kilocam.fleet.access.rate_limit import ConcurrencyLimit
 
 MAX_QUESTIONS, MAX_QUESTIONS_PER_CALLER = 8, 2

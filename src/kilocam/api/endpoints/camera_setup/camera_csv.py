@@ -14,8 +14,7 @@ from kilocam.fleet import (
     Role,
     write_camera_csv,
 )
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import BinaryAnswer, Caller
 
 
 class ImportCameras(ApiModel):

@@ -30,8 +30,7 @@ from kilocam.fleet import (
     Role,
     check_camera_url,
 )
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.access.tenant_reach import NetworkGuard, address_check
 from kilocam.fleet.camera_logins import address_with_login, url_host
 

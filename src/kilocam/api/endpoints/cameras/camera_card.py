@@ -11,7 +11,7 @@ from kilocam.cameras.types.device_reports import DeviceReports
 from kilocam.core import CameraKey, format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Fleet, Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 from kilocam.sites.regions.gap_causes import ReleasedGapCause
 
 _NO_REPORT = (

@@ -16,7 +16,7 @@ from kilocam.cameras.onvif.ptz import MAX_NAME_CHARS, NoSuchPresetError, Preset,
 from kilocam.core import CameraKey, KilocamError, check_id
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 
 CONTROL_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     OnvifError: (502, "camera"),

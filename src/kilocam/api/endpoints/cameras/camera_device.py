@@ -10,7 +10,7 @@ from kilocam.cameras.types.device_reports import DeviceReport, DeviceReports
 from kilocam.core import CameraKey
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import Fleet, Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 
 _NO_REPORT = (
     "no machine reports on this camera's ONVIF service yet; if that lasts, check the log of "

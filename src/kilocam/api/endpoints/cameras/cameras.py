@@ -29,7 +29,7 @@ from kilocam.fleet import (
     FleetNotFound,
     Role,
 )
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 from kilocam.fleet.access.tenant_reach import NetworkGuard, address_check
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.sites.regions.imported_times import ImportedTimes

@@ -8,8 +8,7 @@ from pydantic import Field
 from kilocam.api.catalogue import Body, EndpointSet, endpoint
 from kilocam.core.types.api_model import ApiModel, ChosenId, Nothing
 from kilocam.fleet import DisplayName, Document, DocumentStore, InvalidField, Role, missing_document
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import BinaryAnswer, Caller, Reach
 
 _MAX_PLAN_BYTES = 2 << 20
 _SIGNATURES = {"image/png": b"\x89PNG\r\n\x1a\n", "image/jpeg": b"\xff\xd8\xff"}

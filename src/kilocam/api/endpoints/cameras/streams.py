@@ -18,7 +18,7 @@ from kilocam.events.visibility.stream_choice import (
     StreamReportSource,
 )
 from kilocam.fleet import Camera, Fleet, Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 from kilocam.recording.types.sub_streams import StreamFit
 
 

@@ -27,8 +27,7 @@ from kilocam.fleet import (
     FleetNotFound,
     Role,
 )
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import BinaryAnswer, Caller, Reach
 from kilocam.recording.evidence import (
     Case,
     CaseExporter,

@@ -30,7 +30,7 @@ from kilocam.events.public_event import EventOut, event_out
 from kilocam.events.search.lexicon import class_of
 from kilocam.events.store.reported_events import MAX_TEXT_LENGTH
 from kilocam.fleet import Fleet, InvalidField, Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 from kilocam.sites.calls.region_calls import Regions
 
 _NAME = "add_event"

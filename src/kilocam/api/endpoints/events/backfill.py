@@ -22,9 +22,8 @@ from kilocam.events import (
 from kilocam.events.reevaluation.apply_rule import EvaluateRule, RuleEvaluation
 from kilocam.events.visibility.camera_lookup import CameraLookup, refuse_unknown_cameras
 from kilocam.fleet import Camera, Fleet, Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Problem, Reach, check_time_order
 from kilocam.fleet.access.long_calls import LongCalls, OperationStatus
-from kilocam.fleet.access.problem import Problem, check_time_order
 from kilocam.fleet.pagination import read_all_pages
 
 _MAX_DAYS = 31

@@ -10,7 +10,7 @@ from kilocam.api.endpoints.events.added_events import check_label, normalise_lab
 from kilocam.core import CameraKey, check_id, format_time
 from kilocam.core.types.api_model import ApiModel, Ids, Nothing
 from kilocam.fleet import DisplayName, Fleet, Role
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.event_addresses import EventAddress, EventAddressStore
 
 

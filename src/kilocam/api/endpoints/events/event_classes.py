@@ -12,7 +12,7 @@ from kilocam.events.kinds.reported_events import SIGNAL_LABELS
 from kilocam.events.store.stored_classes import MAX_CLASSES, StoredClasses
 from kilocam.events.visibility.camera_lookup import is_own_class
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 from kilocam.sites.calls.region_calls import Regions
 
 

@@ -28,8 +28,7 @@ from kilocam.events.kinds.sounds import SOUNDS, expand_sounds
 from kilocam.events.public_event import Box, EventOut, box_out, event_out
 from kilocam.events.visibility.camera_lookup import CameraLookup, permitted_cameras
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem, check_time_order
+from kilocam.fleet.access import Caller, Problem, Reach, check_time_order
 from kilocam.fleet.plates.lists import ANY_LIST, NO_LIST
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.event_feed import MAX_WAIT_S, RegionalFeed

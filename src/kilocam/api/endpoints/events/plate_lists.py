@@ -21,7 +21,7 @@ from kilocam.fleet import (
     OptionalName,
     Role,
 )
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.plates.importing.columns import CHOSEN_ROLES, ColumnRole, find_roles, parse_roles
 from kilocam.fleet.plates.importing.dates import DateOrder, DateReader, format_limit
 from kilocam.fleet.plates.importing.rows import LeftOutReason, PlateKind, read_rows

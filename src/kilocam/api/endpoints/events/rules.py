@@ -16,8 +16,7 @@ from kilocam.core.types.object_classes import PACKAGE
 from kilocam.events import RuleHit, RuleHitStore, explain_unknown_class
 from kilocam.events.visibility.camera_lookup import CameraLookup, refuse_unknown_cameras
 from kilocam.fleet import Fleet, OptionalName, Role, RuleTitle, StoredRule, load_rule_titles
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem, check_time_order
+from kilocam.fleet.access import Caller, Problem, Reach, check_time_order
 
 Name = Annotated[str, Field(description="Name of the rule, unique for its camera.")]
 Points = Annotated[

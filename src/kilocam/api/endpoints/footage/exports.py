@@ -10,8 +10,7 @@ from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events.cases.exports import Exports
 from kilocam.fleet import Role
-from kilocam.fleet.access.binary_answer import BinaryAnswer, SizedBody
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import BinaryAnswer, Caller, Reach, SizedBody
 from kilocam.recording.evidence import StoredFile
 
 

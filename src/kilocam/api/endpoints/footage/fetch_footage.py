@@ -5,7 +5,7 @@ from uuid import UUID
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.core.types.api_model import ApiModel, RangeIn
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 from kilocam.sites.receiving.fetches import FetchOut, FootageFetches
 
 

@@ -18,10 +18,8 @@ from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.mask_access import redact_urls_for
 from kilocam.events.visibility.stream_choice import StreamParams, StreamRequest
 from kilocam.fleet import Role
-from kilocam.fleet.access.binary_answer import BinaryAnswer, SizedBody
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import BinaryAnswer, Caller, Problem, Reach, SizedBody, check_time_order
 from kilocam.fleet.access.long_calls import OperationStatus
-from kilocam.fleet.access.problem import Problem, check_time_order
 from kilocam.recording.playback import (
     CONTENT_TYPE,
     MEDIA_PATH,

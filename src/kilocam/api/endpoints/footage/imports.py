@@ -30,7 +30,7 @@ from kilocam.cameras.importing.operations.upload_video import (
 from kilocam.core import KilocamError
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 
 IMPORT_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     UploadNotFound: (404, "not-found"),

@@ -18,7 +18,7 @@ from kilocam.core.problem_kinds import PROBLEM_KINDS, describe_problem
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events.visibility.mask_access import redact_urls_for
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 
 
 class HealthIn(ApiModel):

@@ -23,9 +23,7 @@ from kilocam.events.store.active_cameras import ActiveCamera
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.stream_choice import StreamRequest
 from kilocam.fleet import Role
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import BinaryAnswer, Caller, Problem, Reach
 from kilocam.recording.playback import Jpeg, NoFootage, Playback
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.camera_split import by_owner

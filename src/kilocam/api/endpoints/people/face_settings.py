@@ -11,7 +11,7 @@ from kilocam.core.languages import current_language, translate, use_language
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events.visibility.camera_lookup import CameraLookup, permitted_cameras
 from kilocam.fleet import Fleet, InvalidField, Role
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.people.types import FaceSettings
 from kilocam.sites.people.copies import SitePeople
 

@@ -18,9 +18,7 @@ from kilocam.core.languages import current_language, use_language
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.events.kinds.faces import MAX_PHOTO_BYTES, FaceSample
 from kilocam.fleet import DecryptionFailed, DisplayName, InvalidField, Role, missing_document
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import BinaryAnswer, Caller, Problem
 from kilocam.fleet.names.known_names import name_key
 from kilocam.fleet.people.types import FaceSettings, KnownPerson, PhotoOrigin
 from kilocam.sites.people.copies import PeopleStores, PersonId, SitePeople

@@ -17,8 +17,7 @@ from kilocam.events.reports.timeline.event_timeline import EventTimeline, Object
 from kilocam.events.store.window_pictures import ANALYSED, StoredWindow
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem, check_time_order
+from kilocam.fleet.access import Caller, Problem, Reach, check_time_order
 
 _MAX_MINUTES = 2
 REMOVED = "removed"

@@ -18,8 +18,7 @@ from kilocam.events.public_event import EventOut, event_out
 from kilocam.events.reports.timeline.event_timeline import EventTimeline
 from kilocam.events.visibility.camera_lookup import CameraLookup, permitted_cameras
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import NO_CAMERA, Caller, Reach
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import NO_CAMERA, Caller, Problem, Reach
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.camera_split import by_owner, split_cameras
 from kilocam.sites.regions.event_lookup import RegionEvent

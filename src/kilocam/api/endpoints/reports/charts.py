@@ -24,8 +24,7 @@ from kilocam.events.reports.charts.service import ChartScope
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import InvalidField, Role
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import BinaryAnswer, Caller, Reach
 
 _FIRST_DAY = date(1971, 1, 1)
 _NOT_COUNTED = {TEXT, CYCLIST, *FAULT_LABELS}

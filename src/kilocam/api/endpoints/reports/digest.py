@@ -22,7 +22,7 @@ from kilocam.events.reports.digest.daily_digest import (
 )
 from kilocam.events.search.silent_regions import describe_silent_regions
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 
 MAX_CAMERAS = 50
 """Largest number in each list; the totals include all cameras."""

@@ -23,8 +23,7 @@ from kilocam.events.corrections.store import (
 from kilocam.events.public_event import Box, box_out
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import InvalidField, Role
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import BinaryAnswer, Caller, Reach
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.recording.playback import Playback, PlaybackError
 

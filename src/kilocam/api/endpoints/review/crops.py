@@ -13,8 +13,7 @@ from kilocam.core.types.api_model import ApiModel, CameraId, Moment
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.stream_choice import STORED_AFTER_US
 from kilocam.fleet import InvalidField, Role
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import BinaryAnswer, Caller, Reach
 from kilocam.recording.playback import Playback
 
 _MAX_WIDTH = 640

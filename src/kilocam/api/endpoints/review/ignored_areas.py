@@ -30,7 +30,7 @@ from kilocam.fleet import (
     StoredRule,
     load_rule_titles,
 )
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 
 _PATH = "/v1/cameras/{id}/ignored-areas"
 

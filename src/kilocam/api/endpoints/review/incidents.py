@@ -42,7 +42,7 @@ from kilocam.events.visibility.camera_lookup import (
     CameraLookup,
 )
 from kilocam.fleet import InvalidField, Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.sites.regions.camera_split import refuse_if_silent
 from kilocam.sites.review.calls import (

@@ -11,7 +11,7 @@ from kilocam.api.endpoints.events.events import split_names
 from kilocam.api.endpoints.review.schemas import SeenMark
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import InvalidField, Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.sites.review.calls import EventMark, RegionalReview
 

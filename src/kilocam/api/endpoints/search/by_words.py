@@ -38,8 +38,7 @@ from kilocam.events.public_event import (
 )
 from kilocam.events.visibility.camera_lookup import permitted_cameras
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import check_time_order
+from kilocam.fleet.access import Caller, Reach, check_time_order
 
 
 class SearchEndpoints(EndpointSet):

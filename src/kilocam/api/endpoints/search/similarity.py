@@ -28,8 +28,7 @@ from kilocam.events.visibility.camera_lookup import permitted_cameras
 from kilocam.events.visibility.similar_objects import PictureUpload
 from kilocam.events.visual_search.embeddings.routes import Reason, Sighting
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem, check_time_order
+from kilocam.fleet.access import Caller, Problem, Reach, check_time_order
 from kilocam.fleet.access.rate_limit import ConcurrencyLimit
 
 MAX_UPLOAD_BYTES = 8 << 20

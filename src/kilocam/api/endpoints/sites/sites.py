@@ -9,7 +9,7 @@ from pydantic import Field
 from kilocam.api.catalogue import Body, Catalogue, Endpoint, EndpointSet, endpoint
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.sites import uplink_messages as messages
 from kilocam.sites.receiving.receiver import SiteReceiver
 

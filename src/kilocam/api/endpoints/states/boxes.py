@@ -21,8 +21,7 @@ from kilocam.events.reevaluation.past_states import OneStateBox
 from kilocam.events.state_boxes.history import load_history
 from kilocam.events.visibility.camera_lookup import CameraLookup, permitted_cameras
 from kilocam.fleet import DisplayName, Fleet, InvalidField, OptionalName, Role
-from kilocam.fleet.access.caller import Caller, Reach
-from kilocam.fleet.access.problem import Problem, check_time_order
+from kilocam.fleet.access import Caller, Problem, Reach, check_time_order
 from kilocam.sites.calls.links import SiteLinks
 from kilocam.sites.regions.state_boxes import StateBoxLookup
 

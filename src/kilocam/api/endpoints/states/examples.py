@@ -19,8 +19,7 @@ from kilocam.events.reevaluation.past_states import (
 )
 from kilocam.events.visual_search.state_teaching.service import StateTeaching
 from kilocam.fleet import DisplayName, InvalidField, Role
-from kilocam.fleet.access.binary_answer import BinaryAnswer
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import BinaryAnswer, Caller, Reach
 
 _HEADERS = {"Cache-Control": "private, max-age=300", "Vary": "Cookie, Authorization"}
 

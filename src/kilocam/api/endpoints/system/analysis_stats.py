@@ -26,7 +26,7 @@ from kilocam.events import (
 from kilocam.events.kinds.analysis_results import StageCount
 from kilocam.events.visibility.camera_lookup import CameraLookup, permitted_cameras
 from kilocam.fleet import Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.camera_split import by_owner
 

@@ -17,9 +17,8 @@ from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.draining import Drain
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import SYSTEM, Role
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.access.peers import ApiPeers
-from kilocam.fleet.access.problem import Problem
 
 
 class ApiServerOut(BaseModel):

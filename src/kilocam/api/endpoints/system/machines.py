@@ -8,8 +8,7 @@ from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import SYSTEM, Role
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.machines import (
     MachineState,
     OrderName,

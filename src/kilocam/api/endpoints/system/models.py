@@ -27,9 +27,8 @@ from kilocam.events.kinds.model_states import (
     MachineModels,
 )
 from kilocam.fleet import SYSTEM, Role
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.access.long_calls import LongCalls, OperationStatus
-from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.model_report import ModelList
 
 ADD_MODEL = "add_model"

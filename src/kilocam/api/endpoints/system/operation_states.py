@@ -15,7 +15,7 @@ from kilocam.core.operations.store import missing_operation
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events.backfill.requests import BACKFILL_KIND
 from kilocam.fleet import SYSTEM, Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Problem, Reach
 from kilocam.fleet.access.long_calls import (
     KINDS,
     LongCalls,
@@ -23,7 +23,6 @@ from kilocam.fleet.access.long_calls import (
     may_see,
     operation_status,
 )
-from kilocam.fleet.access.problem import Problem
 
 _MAX_FOLLOWERS = 50
 """Each of them queries the database twice a second."""

@@ -7,7 +7,7 @@ from pydantic import Field
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Fleet, Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 from kilocam.fleet.people.types import FaceSettings
 from kilocam.fleet.privacy import load_privacy_switches
 

@@ -8,7 +8,7 @@ from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.core import ConfigError, find_timezone
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Fleet, InvalidField, Role
-from kilocam.fleet.access.caller import Caller, Reach
+from kilocam.fleet.access import Caller, Reach
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.time_zone import ChosenTimeZone
 

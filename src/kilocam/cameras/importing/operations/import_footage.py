@@ -35,9 +35,8 @@ from kilocam.core.types.operation_kinds import IMPORT_KIND, SHIFT_KIND
 from kilocam.events.backfill.import_orders import ANALYSE_IMPORT_KIND, ImportAnalysisOrders
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.fleet import Camera, Fleet
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.access.long_calls import LongCalls
-from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.accounts import UserDirectory
 
 MAX_IMPORT_FILES = 10_000

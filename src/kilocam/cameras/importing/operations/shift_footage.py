@@ -52,7 +52,7 @@ from kilocam.fleet import (
     RuleTitle,
     load_rule_titles,
 )
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.recording.playback import Playback
 
 _CLEARANCE_US = 2 * SECOND_US

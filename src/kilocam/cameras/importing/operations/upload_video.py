@@ -17,7 +17,7 @@ from kilocam.cameras.importing.start_times import find_start
 from kilocam.cameras.importing.uploads import UPLOAD_KEEP_US
 from kilocam.core import DAY_US, format_size, format_time, now_us
 from kilocam.core.types.api_model import ApiModel
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 
 MAX_UPLOAD_BYTES = 64_000_000_000
 _MAX_DAYS = 31

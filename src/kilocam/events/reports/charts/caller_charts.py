@@ -10,8 +10,7 @@ from kilocam.events.reports.charts.hours import ChartHour
 from kilocam.events.reports.charts.service import ChartScope, ChartService, HeatMap
 from kilocam.events.visibility.camera_lookup import CameraLookup, permitted_cameras
 from kilocam.fleet import Fleet, FleetNotFound, InvalidField
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.access.rate_limit import ConcurrencyLimit
 
 _MAX_REQUESTS = 16

@@ -11,7 +11,7 @@ from kilocam.events.reports.digest.daily_digest import (
     DigestService,
 )
 from kilocam.fleet import Fleet
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Problem
 from kilocam.fleet.access.rate_limit import ConcurrencyLimit
 
 _MAX_REQUESTS = 8

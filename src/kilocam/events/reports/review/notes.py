@@ -13,7 +13,7 @@ from kilocam.events.errors import DayNotStored, InvalidEventRequest
 from kilocam.events.reports.digest.daily_digest import Digest
 from kilocam.events.reports.digest.digest_cache import DigestCache
 from kilocam.events.reports.review.types import CameraRange
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 
 _MIN_SKIPPED = 0.1
 """With fewer missed windows, an object is still found in the next one."""

@@ -13,8 +13,7 @@ from kilocam.core import SECOND_US, ConfigError
 from kilocam.core.cache import Cache
 from kilocam.events import EventQueries, EventsNotFound
 from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import RegionCall, Regions
 from kilocam.sites.regions.alerts.condition_plans import Json, any_list, condition_json

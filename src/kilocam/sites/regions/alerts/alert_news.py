@@ -17,7 +17,7 @@ from kilocam.alerts.types import Alert, SavedSearch
 from kilocam.alerts.visibility import visible_alerts
 from kilocam.core import DAY_US, HOUR_US, KilocamError, now_us
 from kilocam.events import ChangeCursor, Event, EventsNotFound
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.sites.regions.alerts.alert_reader import AlertNumber
 
 BATCH = 500

@@ -15,7 +15,7 @@ from kilocam.alerts.types import Alert, AlertReference
 from kilocam.alerts.visibility import visible_alerts
 from kilocam.core import HOUR_US, KilocamError, now_us
 from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions
 

@@ -24,7 +24,7 @@ from kilocam.core.types.reported_status import CameraFault
 from kilocam.events import CameraFaultStore
 from kilocam.events.kinds.reported_events import FAULT_LABELS
 from kilocam.fleet import Document, Principal, Role
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.alerts.alert_news import News, Position

@@ -11,7 +11,7 @@ from kilocam.alerts.notifications import Notification
 from kilocam.alerts.notifications.notified_events import NotifiedEvents
 from kilocam.events import Event, EventsNotFound
 from kilocam.events.reports.story.facts import NO_PATH, ObjectPath
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.linked_sites import LinkedSite
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.object_paths import PathLookup

@@ -21,7 +21,7 @@ from kilocam.core.types.active_hours import ActiveHours
 from kilocam.core.types.api_model import Nothing
 from kilocam.core.units import find_timezone
 from kilocam.fleet import DisplayName, OptionalName, Tags, hash_secret
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.sites.calls.camera_ids import site_camera_id
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions

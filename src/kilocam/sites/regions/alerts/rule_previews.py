@@ -9,7 +9,7 @@ from kilocam.alerts.watch_cache import known_fields
 from kilocam.core.types.object_classes import CAMERA_GROUPS
 from kilocam.core.units import find_timezone
 from kilocam.events import Event
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.alerts.condition_plans import (
     RELEASED_FIELDS,

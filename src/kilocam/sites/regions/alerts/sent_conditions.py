@@ -18,8 +18,7 @@ from kilocam.core import SECOND_US, ConfigError, KilocamError
 from kilocam.core.cache import Cache
 from kilocam.core.languages import translate
 from kilocam.core.types.api_model import Nothing
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.alerts.alert_news import News, NewsReader, Position, store_copies

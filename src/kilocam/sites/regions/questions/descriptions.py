@@ -13,7 +13,7 @@ from kilocam.events.search.hybrid import PictureSearch, RankPictures
 from kilocam.events.search.merging import merge_picture_matches
 from kilocam.events.types import EventFilter, PictureMatches
 from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.sites.calls.region_calls import CENTRAL
 from kilocam.sites.regions.questions.inquiries import Inquiry, join_problems
 from kilocam.sites.regions.questions.queries import LONGEST_COMPARISON_S, SharedQueries

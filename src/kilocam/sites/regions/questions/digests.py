@@ -15,7 +15,7 @@ from kilocam.events.reports.digest.digest_cache import DigestCache
 from kilocam.events.search.facets import add_counts
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Fleet
-from kilocam.fleet.access.caller import NO_CAMERA, Caller
+from kilocam.fleet.access import NO_CAMERA, Caller
 from kilocam.sites.calls.region_calls import Regions
 
 

@@ -17,7 +17,7 @@ from kilocam.core.background import cancel_tasks
 from kilocam.core.languages import translate
 from kilocam.core.names import NamedCamera
 from kilocam.fleet import CameraZone, Fleet
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.fleet.names.zone_name import ZoneName
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import CENTRAL, Regions

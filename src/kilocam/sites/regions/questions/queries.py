@@ -42,7 +42,7 @@ from kilocam.events.search.merging import divide_candidates, keep_best_matches
 from kilocam.events.search.query_parser import SearchQuery
 from kilocam.events.search.ranking import ALL_CANDIDATES, CandidateLimits, CandidateStarts
 from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.sites.regions.camera_split import CameraSplit, split_cameras
 from kilocam.sites.regions.event_list import refuse_unread_plates, without_names

@@ -38,8 +38,7 @@ from kilocam.events.visual_search.picture_checks.types import (
     ReportProgress,
 )
 from kilocam.fleet import CameraZone, FleetNotFound
-from kilocam.fleet.access.caller import NO_CAMERA, Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import NO_CAMERA, Caller, Problem
 from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.sites.regions.camera_split import CameraSplit, refuse_if_silent
 from kilocam.sites.regions.questions.descriptions import RegionalDescriptions

@@ -27,7 +27,7 @@ from kilocam.events.visual_search.picture_checks.types import (
     PictureResult,
 )
 from kilocam.fleet import FleetNotFound
-from kilocam.fleet.access.caller import Caller
+from kilocam.fleet.access import Caller
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.camera_abilities import AllAbilities
 from kilocam.sites.regions.gap_causes import SharedFootage

@@ -24,8 +24,7 @@ from kilocam.events.visual_search.embeddings.same_object import (
     SameObjects,
     candidate_filter,
 )
-from kilocam.fleet.access.caller import Caller
-from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.access import Caller, Problem
 from kilocam.sites.calls.region_calls import CENTRAL
 from kilocam.sites.regions.questions.inquiries import Inquiry, join_problems
 from kilocam.sites.regions.questions.queries import LONGEST_COMPARISON_S, SharedQueries
