@@ -27,7 +27,7 @@ from kilocam.events.plates.disclosure import LoadPlates
 from kilocam.events.transactions import event_transaction
 from kilocam.fleet import CameraDetails, DocumentStore, FleetUnavailable, list_documents
 from kilocam.fleet.plates.lists import PlateDirectory
-from kilocam.fleet.time_zone import ChosenTimeZone
+from kilocam.fleet.tenant_choices import ChosenTimeZone
 
 _SQL = load_queries("kilocam.alerts")
 

@@ -21,10 +21,10 @@ from kilocam.alerts.watch_cache import WatchCache
 from kilocam.core import Clock, SystemClock
 from kilocam.core.database import Row, TenantDatabase, Transaction, delete_in_batches
 from kilocam.events.columns import load_event_queries
-from kilocam.events.errors import EventsNotFound, InvalidEventRequest, map_event_errors
+from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.search.event_queries import EventQueries, check_limit
 from kilocam.events.search.ranking import LONG_EVENT_US, fetch_events
-from kilocam.events.transactions import event_transaction, use_custom_plans
+from kilocam.events.transactions import event_transaction, map_event_errors, use_custom_plans
 from kilocam.events.types import event_from_row
 
 _SQL = load_event_queries("kilocam.alerts", "saved_searches.sql")

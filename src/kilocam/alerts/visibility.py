@@ -6,8 +6,7 @@ from kilocam.alerts.recognised_targets import may_see_names
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import Alert, SavedSearch
 from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.events.visibility.mask_access import sees_unmasked
-from kilocam.fleet.access import Caller
+from kilocam.fleet.access import Caller, sees_unmasked
 
 
 async def visible_searches(

@@ -15,24 +15,25 @@ from kilocam import __version__
 from kilocam.api.access_log import AccessLogMiddleware, RequestMetrics
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.catalogue import Catalogue, Endpoint, NarrowToRegion
-from kilocam.api.draining import Drain, DrainMiddleware
+from kilocam.api.draining import Drain
 from kilocam.api.endpoints.cameras.camera_controls import CONTROL_PROBLEMS
 from kilocam.api.endpoints.events.events import EVENT_PROBLEMS
 from kilocam.api.endpoints.footage.imports import IMPORT_PROBLEMS
 from kilocam.api.endpoints.outputs import OUTPUT_PROBLEMS
-from kilocam.api.lazy_route import LazyRoute
+from kilocam.api.input_checks import RequestTextLimits
 from kilocam.api.mcp_endpoint import McpEndpoint
 from kilocam.api.media_links import MediaLinks
 from kilocam.api.middleware import (
     BodyLimitMiddleware,
+    DrainMiddleware,
     GzipRequestMiddleware,
     HeadRequestMiddleware,
     PrivateByDefaultMiddleware,
+    WhepCorsMiddleware,
 )
 from kilocam.api.openapi import PROBLEM_RESPONSE, OpenApiDocument
 from kilocam.api.problems import ProblemTranslator, install_error_handlers
 from kilocam.api.rest import RestRoutes, add_endpoint_routes
-from kilocam.api.route_set import RouteSet
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.api.routes.event_hook import EventHookRoutes
 from kilocam.api.routes.event_stream import EventStreamRoutes
@@ -47,8 +48,8 @@ from kilocam.api.routes.site_media import SiteSegments
 from kilocam.api.routes.talk_websocket import TalkWebSocket
 from kilocam.api.routes.tunnel_route import TunnelRoute
 from kilocam.api.routes.user_sign_in import UserSignInRoutes
-from kilocam.api.routes.whep import WhepCorsMiddleware, WhepRoutes
-from kilocam.api.text_limits import RequestTextLimits
+from kilocam.api.routes.whep import WhepRoutes
+from kilocam.api.routing import LazyRoute, RouteSet
 from kilocam.core import KilocamError
 from kilocam.core.metrics import Metrics
 from kilocam.core.operations import (

@@ -7,10 +7,7 @@ streams end, and their clients reconnect to another server. Other requests are s
 import asyncio
 import logging
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
-
-from starlette.datastructures import Headers
-from starlette.types import ASGIApp, Message, Receive, Scope, Send
+from contextlib import contextmanager
 
 from kilocam.core import Clock, SystemClock
 
@@ -18,7 +15,6 @@ NOTICE_S = 3.0
 """For the load balancer's next checks."""
 _CHECKED_US = 60_000_000
 """Without a check in this time there is no load balancer to wait for."""
-_SERVICE_RESTART = 1012
 _log = logging.getLogger(__name__)
 
 
@@ -85,46 +81,3 @@ class Drain:
             yield
         finally:
             self._streams.discard(deadline)
-
-
-class DrainMiddleware:
-    """ASGI middleware: ends WebSockets and event streams in the way that makes clients return."""
-
-    def __init__(self, app: ASGIApp, drain: Drain) -> None:
-        self._app = app
-        self._drain = drain
-
-    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Serve a request. An answer to a POST, such as a question, may finish."""
-        if scope["type"] == "lifespan" or scope.get("method", "GET") != "GET":
-            await self._app(scope, receive, send)
-            return
-        deadline = asyncio.timeout(None)
-
-        async def note_stream(message: Message) -> None:
-            await send(message)
-            if _begins_stream(message):
-                self._drain.add_stream(deadline)
-
-        try:
-            async with deadline:
-                with self._drain.removing(deadline):
-                    await self._app(scope, receive, note_stream)
-        except TimeoutError:
-            if not deadline.expired():
-                raise
-            with suppress(OSError, RuntimeError):  # it has ended just now
-                await send(_last_message(scope))
-
-
-def _begins_stream(message: Message) -> bool:
-    if message["type"] == "http.response.start":
-        media_type = Headers(raw=message.get("headers", [])).get("content-type", "")
-        return media_type.startswith("text/event-stream")
-    return bool(message["type"] == "websocket.accept")
-
-
-def _last_message(scope: Scope) -> Message:
-    if scope["type"] == "websocket":
-        return {"type": "websocket.close", "code": _SERVICE_RESTART, "reason": "connect again"}
-    return {"type": "http.response.body", "body": b""}

@@ -17,7 +17,7 @@ from typing_extensions import override
 from kilocam.api.authentication import CallerAuthenticator, refuse_cross_site
 from kilocam.api.catalogue import Catalogue
 from kilocam.api.problems import ProblemTranslator
-from kilocam.api.route_set import RouteSet
+from kilocam.api.routing import RouteSet
 from kilocam.fleet.access import Problem
 
 if TYPE_CHECKING:

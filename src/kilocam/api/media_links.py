@@ -18,7 +18,7 @@ from starlette.responses import Response
 from kilocam.api.access_log import MEDIA_CHECK_PATH
 from kilocam.api.authentication import FORWARDED_PRINCIPAL, CallerAuthenticator, client_address
 from kilocam.api.catalogue import Endpoint
-from kilocam.api.route_set import RouteSet
+from kilocam.api.routing import RouteSet
 from kilocam.core import CameraKey, now_us
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Principal, Role, Unauthenticated

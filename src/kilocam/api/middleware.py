@@ -1,15 +1,19 @@
-"""ASGI middleware: size limit of bodies, compressed bodies, HEAD requests, and caching."""
+"""ASGI middleware: bodies, HEAD requests, caching, CORS for WHEP, and the end of streams."""
 
 import asyncio
+import re
 import zlib
 from collections.abc import Mapping
+from contextlib import suppress
 
-from starlette.datastructures import MutableHeaders
+from starlette.datastructures import Headers, MutableHeaders
 from starlette.exceptions import HTTPException
+from starlette.middleware.cors import CORSMiddleware
 from starlette.routing import compile_path
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from kilocam.api.catalogue import MAX_BODY_BYTES
+from kilocam.api.draining import Drain
 from kilocam.api.problems import problem_response
 from kilocam.fleet.access import Problem
 
@@ -20,6 +24,9 @@ _MAX_PART_BYTES = 64 << 10
 _COMPRESSION_HEADERS = frozenset({b"content-encoding", b"content-length"})
 _ROUTING_KEYS = ("endpoint", "route", "state")
 """Keys that routing adds to the scope; the access log needs them."""
+SDP = "application/sdp"
+_WHEP_PATHS = re.compile(r"/v1/cameras/[^/]+/whep(/[^/]+)?")
+_SERVICE_RESTART = 1012
 
 
 class PrivateByDefaultMiddleware:
@@ -166,3 +173,76 @@ class HeadRequestMiddleware:
                 task.cancel()
             await asyncio.gather(answering, waiting, return_exceptions=True)
             scope.update({name: get_scope[name] for name in _ROUTING_KEYS if name in get_scope})
+
+
+class WhepCorsMiddleware:
+    """ASGI middleware: the CORS protocol for the WHEP endpoints, errors included.
+
+    Without credentials: a browser sends no cookie, so another site's page needs a token.
+    """
+
+    def __init__(self, app: ASGIApp) -> None:
+        self._app = app
+        self._cors = CORSMiddleware(
+            app,
+            allow_origins=["*"],
+            allow_methods=["POST", "DELETE"],
+            allow_headers=["*"],
+            expose_headers=["Location", "Retry-After"],
+        )
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Pass other requests on as they are."""
+        if scope["type"] != "http" or not _WHEP_PATHS.fullmatch(scope["path"]):
+            await self._app(scope, receive, send)
+            return
+
+        async def add_accept_post(message: Message) -> None:
+            if message["type"] == "http.response.start" and scope["method"] == "OPTIONS":
+                MutableHeaders(scope=message)["Accept-Post"] = SDP
+            await send(message)
+
+        await self._cors(scope, receive, add_accept_post)
+
+
+class DrainMiddleware:
+    """ASGI middleware: ends WebSockets and event streams in the way that makes clients return."""
+
+    def __init__(self, app: ASGIApp, drain: Drain) -> None:
+        self._app = app
+        self._drain = drain
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Serve a request. An answer to a POST, such as a question, may finish."""
+        if scope["type"] == "lifespan" or scope.get("method", "GET") != "GET":
+            await self._app(scope, receive, send)
+            return
+        deadline = asyncio.timeout(None)
+
+        async def note_stream(message: Message) -> None:
+            await send(message)
+            if _begins_stream(message):
+                self._drain.add_stream(deadline)
+
+        try:
+            async with deadline:
+                with self._drain.removing(deadline):
+                    await self._app(scope, receive, note_stream)
+        except TimeoutError:
+            if not deadline.expired():
+                raise
+            with suppress(OSError, RuntimeError):  # it has ended just now
+                await send(_last_message(scope))
+
+
+def _begins_stream(message: Message) -> bool:
+    if message["type"] == "http.response.start":
+        media_type = Headers(raw=message.get("headers", [])).get("content-type", "")
+        return media_type.startswith("text/event-stream")
+    return bool(message["type"] == "websocket.accept")
+
+
+def _last_message(scope: Scope) -> Message:
+    if scope["type"] == "websocket":
+        return {"type": "websocket.close", "code": _SERVICE_RESTART, "reason": "connect again"}
+    return {"type": "http.response.body", "body": b""}

@@ -22,7 +22,6 @@ from kilocam.api.byte_ranges import choose_part, wait_for_body
 from kilocam.api.catalogue import REGION_FIELD, Endpoint, NarrowToRegion, close_body
 from kilocam.api.catalogue import Body as ReadBody
 from kilocam.api.input_checks import REPEATABLE, check_storable_text, read_query
-from kilocam.api.lazy_route import EndpointFactory, LazyRoute
 from kilocam.api.long_requests import (
     LongHeaders,
     StatusResponse,
@@ -31,7 +30,7 @@ from kilocam.api.long_requests import (
     status_content,
     with_key,
 )
-from kilocam.api.route_set import RouteSet
+from kilocam.api.routing import EndpointFactory, LazyRoute, RouteSet
 from kilocam.api.sse import (
     SSE_CONTENT,
     ClientDisconnected,

@@ -34,7 +34,6 @@ from kilocam.events import (
     SearchResult,
 )
 from kilocam.events.plates.search import PlateResult, PlateSearch
-from kilocam.events.search.event_search import MAX_PAGE_SIZE
 from kilocam.events.search.facets import facets_of_events
 from kilocam.events.search.near_speech import (
     SpeechMatch,
@@ -45,7 +44,7 @@ from kilocam.events.search.near_speech import (
     find_said_words,
 )
 from kilocam.events.search.vocabulary import COLOURS
-from kilocam.events.types import PictureMatches
+from kilocam.events.types import MAX_PAGE_SIZE, PictureMatches
 from kilocam.events.visibility.camera_lookup import access_filter
 
 _NEAR_SCORE = 0.5

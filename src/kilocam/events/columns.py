@@ -6,9 +6,7 @@
 
 import re
 from collections.abc import Mapping
-from typing import Any
 
-from kilocam.core.database import Row
 from kilocam.core.database.named_queries import load_queries
 from kilocam.events.kinds.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBUTES, EventAttributes
 
@@ -48,11 +46,3 @@ def encode_attributes(source: EventAttributes) -> list[str]:
         getattr(source, name) if kind is str else " ".join(getattr(source, name))
         for name, kind in ATTRIBUTES.items()
     ]
-
-
-def decode_attributes(row: Row) -> dict[str, Any]:
-    """The attributes in a row, as arguments of `Event`. `Any`: types differ."""
-    return {
-        name: row[name] if kind is str else tuple(row[name].split())
-        for name, kind in ATTRIBUTES.items()
-    }

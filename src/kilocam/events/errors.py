@@ -13,12 +13,7 @@ The writers of analysis results raise `ResultDeferred` and `ResultRejected`
 (`kilocam.events.kinds.analysis_results`).
 """
 
-from collections.abc import Iterator
-from contextlib import contextmanager
-
-from kilocam.core import ConfigError, KilocamError, database
-from kilocam.core.database import NoPartition, RowRejected, UnknownTenant
-from kilocam.events.kinds.analysis_results import ResultRejected
+from kilocam.core import KilocamError
 
 
 class EventsError(KilocamError):
@@ -47,19 +42,3 @@ class EventsUnavailable(EventsError):
 
 class NoVectorSupport(EventsUnavailable):
     """The database had no pgvector when its tables were created."""
-
-
-@contextmanager
-def map_event_errors() -> Iterator[None]:
-    """Convert database errors to errors of this package."""
-    with database.map_database_errors(EventsNotFound, InvalidEventRequest, EventsUnavailable):
-        yield
-
-
-@contextmanager
-def map_storage_errors() -> Iterator[None]:
-    """Raise `ResultRejected` for permanent database errors; others pass unchanged."""
-    try:
-        yield
-    except (UnknownTenant, NoPartition, RowRejected, ConfigError) as error:
-        raise ResultRejected(str(error)) from error

@@ -10,9 +10,8 @@ from typing import NamedTuple
 from kilocam.core import DAY_US, CameraKey, Span, merge_spans, now_us
 from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.events.errors import map_event_errors
 from kilocam.events.partitions import MAX_REQUESTED_DAYS, day_of, request_partitions
-from kilocam.events.transactions import event_transaction, locked_transaction
+from kilocam.events.transactions import event_transaction, locked_transaction, map_event_errors
 from kilocam.events.types import Event, EventFilter, WithdrawnEvent
 
 _SQL = load_queries("kilocam.events", "imported_ranges.sql")

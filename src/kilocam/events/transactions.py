@@ -1,12 +1,19 @@
 """Transactions on the event tables, with database errors converted for their callers."""
 
-from collections.abc import AsyncIterator, Iterable
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Iterable, Iterator
+from contextlib import asynccontextmanager, contextmanager
 
-from kilocam.core import CameraKey
-from kilocam.core.database import NoPartition, TenantDatabase, Transaction
+from kilocam.core import CameraKey, ConfigError
+from kilocam.core.database import (
+    NoPartition,
+    RowRejected,
+    TenantDatabase,
+    Transaction,
+    UnknownTenant,
+    map_database_errors,
+)
 from kilocam.events.columns import load_event_queries
-from kilocam.events.errors import map_event_errors, map_storage_errors
+from kilocam.events.errors import EventsNotFound, EventsUnavailable, InvalidEventRequest
 from kilocam.events.kinds.analysis_results import ResultRejected
 from kilocam.events.partitions import request_partitions, valid_day
 
@@ -72,3 +79,19 @@ async def storage_transaction(
         for day in sorted(days):
             await request_partitions(database, day)
         raise error.__cause__ from None
+
+
+@contextmanager
+def map_event_errors() -> Iterator[None]:
+    """Convert database errors to errors of this package."""
+    with map_database_errors(EventsNotFound, InvalidEventRequest, EventsUnavailable):
+        yield
+
+
+@contextmanager
+def map_storage_errors() -> Iterator[None]:
+    """Raise `ResultRejected` for permanent database errors; others pass unchanged."""
+    try:
+        yield
+    except (UnknownTenant, NoPartition, RowRejected, ConfigError) as error:
+        raise ResultRejected(str(error)) from error

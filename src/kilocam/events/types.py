@@ -12,10 +12,9 @@ from kilocam.core.ids import EventSource, source_of_event
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.object_classes import CAMERA_GROUPS, KIND_OF, SOUND, SPEECH, UNKNOWN
 from kilocam.core.types.plates import KnownPlate, PlateFilter, PlateMatch
-from kilocam.events.columns import decode_attributes
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.kinds.analysis_results import EmbeddingOutcome, StageCount
-from kilocam.events.kinds.event_attributes import EventAttributes
+from kilocam.events.kinds.event_attributes import ATTRIBUTES, EventAttributes
 from kilocam.events.phrases import Phrase
 
 Item = TypeVar("Item")
@@ -27,6 +26,10 @@ file is no image, `EventsUnavailable` if no encoder is available now."""
 ANALYSED = "looked"
 """The outcome of an analysed window; any other outcome is the reason for skipping it."""
 _CURSOR = re.compile(r"(\d{1,18})-([0-9a-f]{32})")
+MAX_PAGE_SIZE = 500
+"""Items of one page, at most."""
+HIDDEN_RESERVE = 100
+"""Extra events that are read because the caller may not see all; this takes no longer."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -366,3 +369,24 @@ def event_from_row(row: Row) -> Event:
         changed=ChangeCursor(row["changed"], row["id"]),
         **decode_attributes(row),
     )
+
+
+def decode_attributes(row: Row) -> dict[str, Any]:
+    """The attributes in a row, as arguments of `Event`. `Any`: types differ."""
+    return {
+        name: row[name] if kind is str else tuple(row[name].split())
+        for name, kind in ATTRIBUTES.items()
+    }
+
+
+def count_reserve(access_filter: AccessFilter[Item] | None) -> int:
+    """Return how many more events to read for a filter."""
+    hides = access_filter is not None and not isinstance(access_filter, EditingFilter)
+    return HIDDEN_RESERVE if hides else 0
+
+
+def check_limit(limit: int) -> int:
+    """Return the limit if it is valid."""
+    if not 1 <= limit <= MAX_PAGE_SIZE:
+        raise InvalidEventRequest(f"limit {limit} is not valid: ask for 1 to {MAX_PAGE_SIZE}")
+    return limit

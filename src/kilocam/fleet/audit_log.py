@@ -16,11 +16,10 @@ from kilocam.core import RetryDelay, now_us, skip_partial_outage
 from kilocam.core.cache import Cache
 from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.fleet.camera_names import load_camera_names
+from kilocam.fleet.camera_rows import load_camera_names
 from kilocam.fleet.errors import FleetError, FleetNotFound, InvalidFleetRequest
 from kilocam.fleet.event_sourcing import tenant_transaction
-from kilocam.fleet.pagination import check_limit, make_page
-from kilocam.fleet.types import ListPage
+from kilocam.fleet.types import ListPage, check_limit, make_page
 
 _SQL = load_queries("kilocam.fleet")
 _log = logging.getLogger(__name__)

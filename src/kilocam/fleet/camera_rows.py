@@ -6,9 +6,12 @@ from dataclasses import fields, replace
 from typing import Any
 
 from kilocam.core import redact_camera_url
-from kilocam.core.database import Row
+from kilocam.core.database import Row, Transaction
+from kilocam.core.database.named_queries import load_queries
+from kilocam.core.names import NamedCamera
 from kilocam.core.settings import MAX_RETENTION_US, MAX_WEIGHT, MIN_WEIGHT
 from kilocam.core.types.camera_options import CameraOptions
+from kilocam.fleet.camera_details import CameraDetails
 from kilocam.fleet.camera_logins import share_login, split_login
 from kilocam.fleet.camera_urls import check_camera_url
 from kilocam.fleet.errors import DecryptionFailed, InvalidField, InvalidFleetRequest
@@ -17,6 +20,7 @@ from kilocam.fleet.types import UNSET, Assignment, Camera, CameraChange, CameraI
 
 _RESTRICTED = "restricted"
 """Stored beside the options, where earlier releases ignore it. No caller can set it."""
+_SQL = load_queries("kilocam.fleet")
 
 
 def camera_from_row(row: Row) -> Camera:
@@ -168,3 +172,12 @@ class CameraRows:
     def _decrypted(self, row: Row, name: str) -> str:
         sealed = row[f"sealed_{name}"]
         return self._cipher.unseal(sealed, f"{row['tenant']}/{row['id']}") if sealed else ""
+
+
+async def load_camera_names(transaction: Transaction, tenant: str) -> tuple[NamedCamera, ...]:
+    """All cameras by id, with their names and groups."""
+    rows = await transaction.fetch(_SQL["camera_names"], tenant, CameraDetails.KIND)
+    return tuple(
+        NamedCamera(id=row["id"], name=row["name"] or "", groups=tuple(row["groups"] or ()))
+        for row in rows
+    )

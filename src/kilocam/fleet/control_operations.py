@@ -11,13 +11,8 @@ from kilocam.core.database.named_queries import load_queries
 from kilocam.core.settings import CameraSettings
 from kilocam.fleet.camera_rows import CameraRows
 from kilocam.fleet.erasure import TenantErasure
-from kilocam.fleet.errors import (
-    DecryptionFailed,
-    FleetUnavailable,
-    InvalidFleetRequest,
-    map_fleet_errors,
-)
-from kilocam.fleet.event_sourcing import update_projections
+from kilocam.fleet.errors import DecryptionFailed, FleetUnavailable, InvalidFleetRequest
+from kilocam.fleet.event_sourcing import map_fleet_errors, update_projections
 from kilocam.fleet.fleet import Fleet, UndeclaredFate
 from kilocam.fleet.keys.address_cipher import AddressCipher
 from kilocam.fleet.keys.keyring import Keyring

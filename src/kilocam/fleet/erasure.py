@@ -27,7 +27,8 @@ from kilocam.core.operations import (
     OperationRun,
     insert_operation,
 )
-from kilocam.fleet.errors import FleetConflict, FleetNotFound, map_fleet_errors
+from kilocam.fleet.errors import FleetConflict, FleetNotFound
+from kilocam.fleet.event_sourcing import map_fleet_errors
 from kilocam.fleet.tenant_moves import lock_moves, moving_conflict, report_rows
 from kilocam.fleet.types import DEFAULT_TENANT
 

@@ -12,10 +12,7 @@ KilocamError
     └── FleetUnavailable     the database does not answer; try again later
 """
 
-from collections.abc import Iterator
-from contextlib import contextmanager
-
-from kilocam.core import ConfigError, KilocamError, database, parse_duration
+from kilocam.core import ConfigError, KilocamError, parse_duration
 
 
 class FleetError(KilocamError):
@@ -56,20 +53,6 @@ class DecryptionFailed(FleetError):
 
 class FleetUnavailable(FleetError):
     """The database does not answer."""
-
-
-@contextmanager
-def map_fleet_errors() -> Iterator[None]:
-    """Translate errors of the database, and those of malformed ids, to errors of the fleet."""
-    try:
-        with database.map_database_errors(FleetNotFound, InvalidFleetRequest, FleetUnavailable):
-            yield
-    except database.DatabaseConflict as error:
-        raise FleetConflict(
-            "another request changed the same object at the same time: read it again and repeat"
-        ) from error
-    except ConfigError as error:
-        raise InvalidFleetRequest(str(error)) from error
 
 
 def parse_duration_field(field: str, text: str) -> int:

@@ -4,13 +4,19 @@ Only `update_projections` writes the tables. It runs for each new event, and whe
 rebuilt, so both give the same result.
 """
 
-from collections.abc import AsyncIterator, Mapping
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Iterator, Mapping
+from contextlib import asynccontextmanager, contextmanager
 from typing import Any
 
+from kilocam.core import ConfigError, database
 from kilocam.core.database import DatabaseConflict, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.fleet.errors import FleetConflict, map_fleet_errors
+from kilocam.fleet.errors import (
+    FleetConflict,
+    FleetNotFound,
+    FleetUnavailable,
+    InvalidFleetRequest,
+)
 from kilocam.fleet.names.known_names import FACE_SETTINGS_KIND
 from kilocam.fleet.types import FleetEvent
 
@@ -133,3 +139,17 @@ async def update_projections(transaction: Transaction, event: FleetEvent) -> Non
             await transaction.execute(_SQL["revoke_token"], event.tenant, object_id, event.at_us)
         case unknown:
             raise ValueError(f"event {event.id} has the unknown kind {unknown!r}")
+
+
+@contextmanager
+def map_fleet_errors() -> Iterator[None]:
+    """Translate errors of the database, and those of malformed ids, to errors of the fleet."""
+    try:
+        with database.map_database_errors(FleetNotFound, InvalidFleetRequest, FleetUnavailable):
+            yield
+    except database.DatabaseConflict as error:
+        raise FleetConflict(
+            "another request changed the same object at the same time: read it again and repeat"
+        ) from error
+    except ConfigError as error:
+        raise InvalidFleetRequest(str(error)) from error

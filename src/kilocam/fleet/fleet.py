@@ -19,27 +19,20 @@ from kilocam.core.database.named_queries import load_queries
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.camera_address import CameraHosts, connected_hosts
 from kilocam.fleet.camera_details import CameraDetails
-from kilocam.fleet.camera_names import load_camera_names
-from kilocam.fleet.camera_rows import CameraRows, camera_from_row
+from kilocam.fleet.camera_rows import CameraRows, camera_from_row, load_camera_names
 from kilocam.fleet.documents import DocumentStore
-from kilocam.fleet.errors import (
-    DecryptionFailed,
-    FleetConflict,
-    FleetNotFound,
-    InvalidFleetRequest,
-    map_fleet_errors,
-)
+from kilocam.fleet.errors import DecryptionFailed, FleetConflict, FleetNotFound, InvalidFleetRequest
 from kilocam.fleet.event_sourcing import (
     CAMERA_ADDED,
     CAMERA_CHANGED,
     CAMERA_REMOVED,
     TENANT_ADDED,
     append_event,
+    map_fleet_errors,
     tenant_transaction,
 )
 from kilocam.fleet.keys.address_cipher import AddressCipher
 from kilocam.fleet.keys.keyring import Keyring
-from kilocam.fleet.pagination import check_limit, make_page, read_all_pages
 from kilocam.fleet.rules import CameraRuleStore
 from kilocam.fleet.tokens import TokenStore
 from kilocam.fleet.types import (
@@ -50,6 +43,9 @@ from kilocam.fleet.types import (
     CameraInput,
     ListPage,
     Tenant,
+    check_limit,
+    make_page,
+    read_all_pages,
 )
 
 _SQL = load_queries("kilocam.fleet")

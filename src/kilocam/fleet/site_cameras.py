@@ -15,8 +15,8 @@ from kilocam.core import HOUR_US, SITE_SCHEME, CameraKey, check_id, now_us, url_
 from kilocam.core.database import TenantDatabase
 from kilocam.core.database.named_queries import load_queries
 from kilocam.fleet.camera_details import CameraDetails
-from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest, map_fleet_errors
-from kilocam.fleet.event_sourcing import tenant_transaction
+from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest
+from kilocam.fleet.event_sourcing import map_fleet_errors, tenant_transaction
 from kilocam.fleet.fleet import Fleet
 from kilocam.fleet.types import CameraChange, CameraInput
 

@@ -34,16 +34,15 @@ from kilocam.fleet.errors import (
     FleetUnavailable,
     InvalidFleetRequest,
     Unauthenticated,
-    map_fleet_errors,
 )
 from kilocam.fleet.event_sourcing import (
     TOKEN_CREATED,
     TOKEN_REVOKED,
     append_event,
+    map_fleet_errors,
     tenant_transaction,
 )
-from kilocam.fleet.pagination import check_limit, make_page
-from kilocam.fleet.types import ListPage, NewToken, Role, Token
+from kilocam.fleet.types import ListPage, NewToken, Role, Token, check_limit, make_page
 
 _SQL = load_queries("kilocam.fleet")
 _log = logging.getLogger(__name__)

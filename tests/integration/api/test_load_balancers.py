@@ -20,7 +20,8 @@ from websockets.asyncio.client import connect
 from websockets.exceptions import ConnectionClosed
 
 from kilocam.api.authentication import SESSION_COOKIE
-from kilocam.api.draining import Drain, DrainMiddleware
+from kilocam.api.draining import Drain
+from kilocam.api.middleware import DrainMiddleware
 from kilocam.api.sse import sse_response
 
 pytestmark = pytest.mark.asyncio

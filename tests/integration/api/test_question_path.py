@@ -15,16 +15,16 @@ import kilocam
 from kilocam.core import now_us
 
 SOURCE = f"{Path(kilocam.__file__).parent}/"
-MAX_FILES = 165
-"""Today's number, and 2 for timers. Lower it when the number falls."""
+MAX_FILES = 120
 KNOWS_OF_SITES = "fleet/linked_sites.py"
 """It tells that there is none."""
 
 
 @pytest.fixture
-def called_files():
+def called_files(monkeypatch):
     """The files of all functions that are called, in this thread and in new ones."""
     files = set()
+    monkeypatch.setitem(sys.modules, "sniffio", None)  # else the client looks for it each time
 
     def note(frame, event, _):
         if event == "call":

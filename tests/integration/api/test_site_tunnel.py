@@ -13,7 +13,8 @@ from tests.fakes.mounted_routes import mount
 from tests.fakes.whole_api import SPAN, ok
 
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.api.draining import Drain, DrainMiddleware
+from kilocam.api.draining import Drain
+from kilocam.api.middleware import DrainMiddleware
 from kilocam.api.routes.tunnel_route import TunnelRoute
 from kilocam.fleet import SYSTEM, Principal, Role
 from kilocam.fleet.access import Caller, Problem

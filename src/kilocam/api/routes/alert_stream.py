@@ -14,7 +14,7 @@ from kilocam.alerts.types import AlertReference
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.endpoints.alerts.saved_searches import alert_out
 from kilocam.api.input_checks import read_query
-from kilocam.api.route_set import RouteSet
+from kilocam.api.routing import RouteSet
 from kilocam.api.sse import (
     KEEPALIVE_S,
     ListenerLimit,

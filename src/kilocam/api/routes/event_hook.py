@@ -16,7 +16,7 @@ from kilocam.api.authentication import CallerAuthenticator, client_address
 from kilocam.api.catalogue import Catalogue
 from kilocam.api.endpoints.events.added_events import AddEvent
 from kilocam.api.middleware import IS_HEAD
-from kilocam.api.route_set import RouteSet
+from kilocam.api.routing import RouteSet
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access import Problem
 from kilocam.fleet.access.peers import ApiPeers

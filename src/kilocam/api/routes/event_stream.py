@@ -25,12 +25,12 @@ from kilocam.api.catalogue import REGION_FIELD, NarrowToRegion
 from kilocam.api.endpoints.events.events import FollowEvents, Restricted, event_filter
 from kilocam.api.input_checks import check_storable_text, read_query
 from kilocam.api.problems import ProblemTranslator
-from kilocam.api.route_set import RouteSet
 from kilocam.api.routes.websocket import (
     SEND_TIMEOUT_S,
     closing_on_error,
     send_until_disconnect,
 )
+from kilocam.api.routing import RouteSet
 from kilocam.api.sse import (
     KEEPALIVE_S,
     MAX_LISTENERS,

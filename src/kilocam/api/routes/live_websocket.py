@@ -19,13 +19,13 @@ from starlette.websockets import WebSocket
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.input_checks import parse_input
 from kilocam.api.problems import ProblemTranslator
-from kilocam.api.route_set import RouteSet
 from kilocam.api.routes.websocket import (
     SEND_TIMEOUT_S,
     close_socket,
     closing_on_error,
     send_until_disconnect,
 )
+from kilocam.api.routing import RouteSet
 from kilocam.api.view_params import ViewParams
 from kilocam.core import CameraKey
 from kilocam.events.visibility.camera_lookup import CameraLookup

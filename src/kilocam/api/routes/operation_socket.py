@@ -11,13 +11,13 @@ from starlette.websockets import WebSocket
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.catalogue import Catalogue
 from kilocam.api.problems import ProblemTranslator
-from kilocam.api.route_set import RouteSet
 from kilocam.api.routes.websocket import (
     SEND_TIMEOUT_S,
     close_socket,
     closing_on_error,
     send_until_disconnect,
 )
+from kilocam.api.routing import RouteSet
 from kilocam.fleet.access import Caller
 
 

@@ -15,7 +15,7 @@ from starlette.responses import JSONResponse, PlainTextResponse, Response
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.draining import Drain
 from kilocam.api.openapi import OpenApiDocument
-from kilocam.api.route_set import RouteSet
+from kilocam.api.routing import RouteSet
 from kilocam.core.metrics import collect_metrics
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import (

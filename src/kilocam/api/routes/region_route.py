@@ -17,7 +17,7 @@ from starlette.responses import Response, StreamingResponse
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.problems import ProblemTranslator
-from kilocam.api.route_set import RouteSet
+from kilocam.api.routing import RouteSet
 from kilocam.fleet.access import Caller, Problem, Reach
 from kilocam.sites.calls.region_calls import CALL_PATH, SILENT_S, RegionCall, Regions
 

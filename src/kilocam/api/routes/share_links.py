@@ -19,7 +19,7 @@ from kilocam.api.endpoints.accounts.account import Secret
 from kilocam.api.endpoints.cases.case_schemas import KeptClipOut, clip_out
 from kilocam.api.endpoints.cases.cases import clip_answer, zip_answer
 from kilocam.api.rest import binary_response
-from kilocam.api.route_set import RouteSet
+from kilocam.api.routing import RouteSet
 from kilocam.core import Clock, SystemClock, format_time
 from kilocam.core.types.api_model import ApiModel, Language
 from kilocam.events.cases.store import CaseStore

@@ -16,7 +16,7 @@ from starlette.responses import JSONResponse, RedirectResponse, Response
 
 from kilocam import __version__
 from kilocam.api.authentication import SESSION_COOKIE, CallerAuthenticator, client_address
-from kilocam.api.route_set import RouteSet
+from kilocam.api.routing import RouteSet
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import TokenStore, Unauthenticated
 from kilocam.fleet.access.rate_limit import RateLimit

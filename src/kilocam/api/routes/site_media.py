@@ -7,7 +7,7 @@ from starlette.responses import Response
 from kilocam.api.authentication import client_address
 from kilocam.api.media_links import MediaLinks
 from kilocam.api.rest import binary_response
-from kilocam.api.route_set import RouteSet
+from kilocam.api.routing import RouteSet
 from kilocam.core import CameraKey, now_us
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Principal, Role

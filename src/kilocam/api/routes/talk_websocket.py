@@ -15,8 +15,8 @@ from starlette.websockets import WebSocket, WebSocketDisconnect
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.problems import ProblemTranslator
-from kilocam.api.route_set import RouteSet
 from kilocam.api.routes.websocket import RECHECK_S, close_socket, close_with_problem
+from kilocam.api.routing import RouteSet
 from kilocam.cameras.onvif.controls import CameraControls
 from kilocam.cameras.onvif.speaker import CameraSpeaker
 from kilocam.core import CameraKey, KilocamError, check_id

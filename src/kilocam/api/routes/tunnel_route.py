@@ -11,7 +11,7 @@ from fastapi import FastAPI
 from starlette.websockets import WebSocket, WebSocketDisconnect
 
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.api.route_set import RouteSet
+from kilocam.api.routing import RouteSet
 from kilocam.core import KilocamError
 from kilocam.fleet import Role, Unauthenticated
 from kilocam.fleet.access import Caller

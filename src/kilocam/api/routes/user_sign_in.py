@@ -11,8 +11,8 @@ from starlette.responses import RedirectResponse, Response
 
 from kilocam.api.authentication import CallerAuthenticator, client_address, set_private_cookie
 from kilocam.api.endpoints.accounts.account import PasskeyAnswer, Secret
-from kilocam.api.route_set import RouteSet
 from kilocam.api.routes.sign_in import SignedIn
+from kilocam.api.routing import RouteSet
 from kilocam.core import KilocamError, now_us
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import DEFAULT_TENANT, DisplayName, InvalidField, Principal, Unauthenticated

@@ -5,20 +5,17 @@ is not supported: the answer has all addresses. Players on pages of any origin m
 The session cookie works for this server's own page only.
 """
 
-import re
 from contextlib import suppress
 from typing import Annotated
 
 from fastapi import FastAPI, Path
-from starlette.datastructures import MutableHeaders
-from starlette.middleware.cors import CORSMiddleware
 from starlette.requests import Request
 from starlette.responses import Response
-from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from kilocam.api.authentication import CallerAuthenticator
-from kilocam.api.route_set import RouteSet
+from kilocam.api.middleware import SDP
 from kilocam.api.routes.live_websocket import authorise_viewer
+from kilocam.api.routing import RouteSet
 from kilocam.core import CameraKey
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access import Problem
@@ -26,10 +23,8 @@ from kilocam.fleet.access.peers import ApiPeers
 from kilocam.recording.playback import NoSuchSession, Playback
 from kilocam.sites.forwarding.site_calls import SiteCalls
 
-SDP = "application/sdp"
 _PATH = "/v1/cameras/{id}/whep"
 _OFFER = {"type": "string", "maxLength": 32 << 10}
-_PATHS = re.compile(r"/v1/cameras/[^/]+/whep(/[^/]+)?")
 
 
 class WhepRoutes(RouteSet):
@@ -116,33 +111,3 @@ class WhepRoutes(RouteSet):
             if not await self._elsewhere.ask((key, session)):
                 raise
         return Response(status_code=204)
-
-
-class WhepCorsMiddleware:
-    """ASGI middleware: the CORS protocol for the WHEP endpoints, errors included.
-
-    Without credentials: a browser sends no cookie, so another site's page needs a token.
-    """
-
-    def __init__(self, app: ASGIApp) -> None:
-        self._app = app
-        self._cors = CORSMiddleware(
-            app,
-            allow_origins=["*"],
-            allow_methods=["POST", "DELETE"],
-            allow_headers=["*"],
-            expose_headers=["Location", "Retry-After"],
-        )
-
-    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Pass other requests on as they are."""
-        if scope["type"] != "http" or not _PATHS.fullmatch(scope["path"]):
-            await self._app(scope, receive, send)
-            return
-
-        async def add_accept_post(message: Message) -> None:
-            if message["type"] == "http.response.start" and scope["method"] == "OPTIONS":
-                MutableHeaders(scope=message)["Accept-Post"] = SDP
-            await send(message)
-
-        await self._cors(scope, receive, add_accept_post)

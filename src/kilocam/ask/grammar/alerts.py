@@ -25,7 +25,7 @@ from kilocam.ask.plan import FOOTAGE_INTENTS, NO_CONDITION, Intent, QuestionPlan
 from kilocam.core.languages import translatable, translate
 from kilocam.core.types.object_classes import TEXT
 from kilocam.events.search.lexicon import DELIVERED_THINGS, WILD_ANIMALS, labels_of, singular
-from kilocam.events.search.place_words import is_place
+from kilocam.events.search.named_cameras import is_place
 from kilocam.events.search.plate_mentions import names_plates
 
 _TELL = r"(?:tell|notify|alert|warn|ping|text|message|let) (?:me|us)\b"

@@ -11,7 +11,7 @@ from kilocam.ask.grammar.noun_phrases import (
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.events.search import lexicon
 from kilocam.events.search.lexicon import ARTICLES, LINKS, PREPOSITIONS, kind_of, singular
-from kilocam.events.search.place_words import is_place
+from kilocam.events.search.named_cameras import is_place
 from kilocam.events.search.vocabulary import COLOURS, MOTION_WORDS
 
 _NOT_SHOWN = MOTION_WORDS.difference(lexicon.VISIBLE_VERBS).union(lexicon.LINGERING_VERBS)

@@ -26,7 +26,7 @@ from kilocam.core.languages import translatable
 from kilocam.core.schedules.weekly import WeeklyRange, ranges_of
 from kilocam.core.units import DAY_US, HOUR_US
 from kilocam.events.search.lexicon import kind_of
-from kilocam.events.search.place_words import is_place
+from kilocam.events.search.named_cameras import is_place
 from kilocam.events.search.vocabulary import COLOURS
 
 _NO_PREVIOUS = translatable("I don't remember earlier questions, so please ask in full.")

@@ -19,8 +19,7 @@ from kilocam.ask.grammar.subjects import is_content, read_subject
 from kilocam.ask.grammar.times import refuse_unread_time
 from kilocam.ask.plan import TEXT_CLASSES, Intent, QuestionPlan
 from kilocam.events.search import lexicon
-from kilocam.events.search.named_cameras import CAMERA_MARK
-from kilocam.events.search.place_words import is_place
+from kilocam.events.search.named_cameras import CAMERA_MARK, is_place
 from kilocam.events.search.vocabulary import (
     CAMERA_WORDS,
     COLOURS,

@@ -11,8 +11,14 @@ from kilocam.ask.text_format import format_camera, join_words
 from kilocam.core.languages import translate
 from kilocam.core.names import NamedCamera
 from kilocam.events.search.lexicon import LINKS, UNSEEN_VERBS, is_thing, kind_of
-from kilocam.events.search.named_cameras import NamedPlaces, find_cameras
-from kilocam.events.search.place_words import PLACE_WORDS, AmbiguousPlace, add_place_words, is_place
+from kilocam.events.search.named_cameras import (
+    PLACE_WORDS,
+    AmbiguousPlace,
+    NamedPlaces,
+    add_place_words,
+    find_cameras,
+    is_place,
+)
 from kilocam.events.search.query_parser import is_common
 from kilocam.events.search.vocabulary import COLOURS
 

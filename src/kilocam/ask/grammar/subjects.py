@@ -33,8 +33,7 @@ from kilocam.events.search.lexicon import (
     labels_of,
     singular,
 )
-from kilocam.events.search.named_cameras import CAMERA_MARK
-from kilocam.events.search.place_words import is_place
+from kilocam.events.search.named_cameras import CAMERA_MARK, is_place
 from kilocam.events.search.query_parser import parse_query, topic_words
 from kilocam.events.search.time_parser import NUMBERS
 from kilocam.events.search.vocabulary import (

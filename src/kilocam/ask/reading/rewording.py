@@ -23,7 +23,7 @@ from kilocam.core.llm import TextPrompt
 from kilocam.core.llm.rewording import KNOWN_QUESTION, REWORDING
 from kilocam.events.errors import EventsError, InvalidEventRequest
 from kilocam.events.search import lexicon
-from kilocam.events.search.place_words import is_place
+from kilocam.events.search.named_cameras import is_place
 from kilocam.events.search.vocabulary import COLOURS, SOUND_WORDS, word_set
 
 _CHARACTERS_PER_TOKEN = 3

@@ -16,7 +16,7 @@ from kilocam.ask.reading.word_lists import CHATTY, CONTENT_WORDS, is_known, is_w
 from kilocam.core.languages import ENGLISH
 from kilocam.events.search import lexicon
 from kilocam.events.search.lexicon import ARTICLES, LINKS, kind_of, singular
-from kilocam.events.search.place_words import PLACE_WORDS, is_place
+from kilocam.events.search.named_cameras import PLACE_WORDS, is_place
 from kilocam.events.search.query_parser import correct_spelling
 from kilocam.events.search.vocabulary import COLOURS, SOUND_WORDS, word_set
 

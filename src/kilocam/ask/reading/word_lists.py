@@ -4,7 +4,7 @@ import calendar
 from functools import cache
 
 from kilocam.events.search import lexicon, vocabulary
-from kilocam.events.search.place_words import PLACE_WORDS
+from kilocam.events.search.named_cameras import PLACE_WORDS
 from kilocam.events.search.time_parser import NUMBERS, WEEKDAYS
 from kilocam.events.search.vocabulary import COLOURS, word_set
 

@@ -20,14 +20,14 @@ import asyncpg
 
 from kilocam.core import CircuitBreaker, SystemClock
 from kilocam.core.database.credentials import redact_url
-from kilocam.core.database.error_mapping import (
+from kilocam.core.database.errors import DatabaseBusy, DatabaseError, DatabaseUnavailable
+from kilocam.core.database.primary import connect_to_primary
+from kilocam.core.database.transaction import (
     CONNECTION_ERRORS,
+    Transaction,
     connection_error,
     map_driver_errors,
 )
-from kilocam.core.database.errors import DatabaseBusy, DatabaseError, DatabaseUnavailable
-from kilocam.core.database.primary import connect_to_primary
-from kilocam.core.database.transaction import Transaction
 
 _PG_EPOCH_US = 946_684_800_000_000
 _IDLE_IN_TRANSACTION_MS = 60_000

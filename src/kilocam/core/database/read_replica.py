@@ -3,11 +3,8 @@
 import asyncio
 import logging
 import time
-from collections.abc import Awaitable, Callable, Coroutine
-from functools import wraps
-from typing import Any, ParamSpec, TypeVar
 
-from kilocam.core.database.errors import DatabaseError, ReplicaFailed
+from kilocam.core.database.errors import DatabaseError
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.database.pool import Pool
 from kilocam.core.database.transaction import Transaction
@@ -17,9 +14,6 @@ _SQL = load_queries("kilocam.core.database")
 _log = logging.getLogger(__name__)
 _REST_S = 30.0
 _CATCH_UP_WAITS_S = (0, 0.005, 0.02)
-
-_P = ParamSpec("_P")
-_T = TypeVar("_T")
 
 
 class ReadReplica:
@@ -53,16 +47,3 @@ class ReadReplica:
             if replayed >= position:
                 return True
         return False
-
-
-def repeat_on_primary(read: Callable[_P, Awaitable[_T]]) -> Callable[_P, Coroutine[Any, Any, _T]]:
-    """Decorates each function that uses `for_reading`: it runs again if the replica fails."""
-
-    @wraps(read)
-    async def run(*args: _P.args, **kwargs: _P.kwargs) -> _T:
-        try:
-            return await read(*args, **kwargs)
-        except ReplicaFailed:
-            return await read(*args, **kwargs)
-
-    return run

@@ -3,9 +3,10 @@
 import asyncio
 import hmac
 import time
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from contextlib import asynccontextmanager, suppress
-from typing import Self
+from functools import wraps
+from typing import Any, ParamSpec, Self, TypeVar
 
 from blake3 import blake3
 
@@ -49,6 +50,8 @@ _MAX_CACHED = 10_000
 _BLOCK = 64
 _VALID_S = 900
 """A proof is checked when a transaction begins; 15 minutes allow for clock differences."""
+_P = ParamSpec("_P")
+_T = TypeVar("_T")
 
 
 class TenantProofSigner:
@@ -341,3 +344,16 @@ class TenantDatabase(DatabaseLogin):
         if self._upgrades[shard].has_fence:
             return _SQL["pass_fence"], SEARCH_PATH, tenant, proof, shard
         return _SQL["prove_tenant"], SEARCH_PATH, tenant, proof
+
+
+def repeat_on_primary(read: Callable[_P, Awaitable[_T]]) -> Callable[_P, Coroutine[Any, Any, _T]]:
+    """Decorates each function that uses `for_reading`: it runs again if the replica fails."""
+
+    @wraps(read)
+    async def run(*args: _P.args, **kwargs: _P.kwargs) -> _T:
+        try:
+            return await read(*args, **kwargs)
+        except ReplicaFailed:
+            return await read(*args, **kwargs)
+
+    return run

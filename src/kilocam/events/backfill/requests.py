@@ -14,7 +14,6 @@ from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.operations import NewOperation, OperationState, insert_operation
 from kilocam.events.backfill.disabled_classes import SPAN_US
-from kilocam.events.backfill.missing_windows import find_missing_windows
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.transactions import event_transaction
 
@@ -32,6 +31,12 @@ WHOLE_WINDOW_FACTOR = 4.0
 COMMON_CLASSES, COMMON_SHARE, RARE_SHARE = frozenset({"person", "car"}), 0.7, 0.1
 """Share of windows with changes that show the requested class and need full analysis. Most moving
 objects are people and cars."""
+MAX_WAIT_US = 3_900_000_000
+"""Windows wait for an hour at most; then they are stored as skipped."""
+MAX_CAMERAS = 20
+"""Each costs the rows of an hour."""
+_BEFORE_US = 300_000_000
+"""Earlier windows show the usual distance between the camera's windows."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -202,7 +207,7 @@ class BackfillRequestStore:
     async def missing_windows(
         self, tenant: str, cameras: Sequence[str], from_us: int, now_us: int
     ) -> Mapping[str, Sequence[Span]]:
-        """When some cameras have no stored window (`missing_windows.py`), in order of time."""
+        """When some cameras have no stored window, in order of time."""
         async with event_transaction(self._database, tenant) as transaction:
             return await find_missing_windows(transaction, tenant, cameras, from_us, now_us)
 
@@ -303,3 +308,28 @@ def _read(row: Row) -> Backfill:
         plan=BackfillEstimate(**row["plan"]),
         **{name: row[name] for name in names},
     )
+
+
+async def find_missing_windows(
+    transaction: Transaction, tenant: str, cameras: Sequence[str], from_us: int, now_us: int
+) -> dict[str, list[Span]]:
+    """The times without any window, from `from_us` on, of the first `MAX_CAMERAS` cameras.
+
+    A window that waits for analysis has no row, so footage of such a time is not analysed. Recent
+    times are found to the second. Older ones come from the counts of each hour.
+    """
+    cameras, recent_us = list(cameras[:MAX_CAMERAS]), now_us - MAX_WAIT_US
+    rows = []
+    if from_us < recent_us:
+        rows += await transaction.fetch(
+            _SQL["hours_without_windows"], tenant, cameras, from_us, recent_us
+        )
+    rows += await transaction.fetch(
+        _SQL["times_without_windows"], tenant, cameras, max(from_us - _BEFORE_US, recent_us)
+    )
+    found: dict[str, list[Span]] = {}
+    for row in rows:
+        if row["end_us"] > from_us:
+            span = Span(start_us=max(row["start_us"], from_us), end_us=row["end_us"])
+            found.setdefault(row["camera"], []).append(span)
+    return found

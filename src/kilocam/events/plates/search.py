@@ -14,7 +14,7 @@ from kilocam.core.types.object_classes import TEXT
 from kilocam.core.types.plates import PLATE_LABELS, KnownPlates, PlateMatch, looks_like_plate
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.plates.name_mentions import FaceMention, find_face_mentions
-from kilocam.events.search.event_search import MAX_PAGE_SIZE, EventSearch
+from kilocam.events.search.event_search import EventSearch
 from kilocam.events.search.facets import Facets, facets_of_events
 from kilocam.events.search.plate_mentions import (
     PlateMention,
@@ -30,7 +30,14 @@ from kilocam.events.search.query_parser import (
     without_fillers,
 )
 from kilocam.events.search.vocabulary import COLOURS, PRESENCE_WORDS
-from kilocam.events.types import AccessFilter, Event, EventFilter, ResultPage, SearchMatch
+from kilocam.events.types import (
+    MAX_PAGE_SIZE,
+    AccessFilter,
+    Event,
+    EventFilter,
+    ResultPage,
+    SearchMatch,
+)
 from kilocam.fleet.names.known_names import KnownNames, name_key
 
 _NEAR_CURSOR = "near-"

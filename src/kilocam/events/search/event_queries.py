@@ -16,13 +16,10 @@ from kilocam.events.kinds.analysis_results import StageCount, TimedBox
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.cyclists import exclude_parked_bicycles
 from kilocam.events.search.event_search import (
-    MAX_PAGE_SIZE,
     NO_CONTEXT,
     EventSearch,
     PlanStep,
     SearchStep,
-    check_limit,
-    count_reserve,
     pass_all,
 )
 from kilocam.events.search.facets import Facets, MatchScope, count_facets
@@ -47,6 +44,7 @@ from kilocam.events.search.ranking import (
 from kilocam.events.transactions import custom_plan_transaction, event_transaction, use_custom_plans
 from kilocam.events.types import (
     ANALYSED,
+    MAX_PAGE_SIZE,
     AccessFilter,
     CameraWindowCounts,
     ChangeCursor,
@@ -55,6 +53,8 @@ from kilocam.events.types import (
     ResultPage,
     SearchMatch,
     WithdrawnEvent,
+    check_limit,
+    count_reserve,
     event_from_row,
 )
 

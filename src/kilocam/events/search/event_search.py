@@ -6,7 +6,6 @@ from dataclasses import dataclass, replace
 from datetime import tzinfo
 from typing import Literal
 
-from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.facets import Facets, MatchScope
 from kilocam.events.search.query_parser import QueryContext, SearchQuery
 from kilocam.events.search.ranking import ALL_CANDIDATES, CandidateLimits
@@ -18,19 +17,16 @@ from kilocam.events.search.text_matches import (
 )
 from kilocam.events.types import (
     AccessFilter,
-    EditingFilter,
     Event,
     EventFilter,
     Item,
     ResultPage,
     SearchMatch,
     SearchResult,
+    check_limit,
+    count_reserve,
 )
 
-MAX_PAGE_SIZE = 500
-"""Items of one page, at most."""
-HIDDEN_RESERVE = 100
-"""Extra events that are read because the caller may not see all; this takes no longer."""
 NO_CONTEXT = QueryContext()
 
 
@@ -201,19 +197,6 @@ class EventSearch(ABC):
         return await self.count_matches(tenant, scope, cameras_without_text, zone)
 
 
-def count_reserve(access_filter: AccessFilter[Item] | None) -> int:
-    """Return how many more events to read for a filter."""
-    hides = access_filter is not None and not isinstance(access_filter, EditingFilter)
-    return HIDDEN_RESERVE if hides else 0
-
-
 async def pass_all(items: Sequence[Item]) -> Sequence[Item]:
     """The `AccessFilter` that hides nothing."""
     return items
-
-
-def check_limit(limit: int) -> int:
-    """Return the limit if it is valid."""
-    if not 1 <= limit <= MAX_PAGE_SIZE:
-        raise InvalidEventRequest(f"limit {limit} is not valid: ask for 1 to {MAX_PAGE_SIZE}")
-    return limit

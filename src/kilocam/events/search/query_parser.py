@@ -1,7 +1,7 @@
 """Turns a question in English into filters and words for full-text search.
 
 "people at the gate in the last 10 minutes" becomes the class person, the camera `gate` and a time.
-`time_parser.py` reads times, `named_cameras.py` and `place_words.py` cameras, and `lexicon.py` has
+`time_parser.py` reads times, `named_cameras.py` cameras, and `lexicon.py` has
 the nouns. Words in quotation marks are phrases (`phrases.py`). Cameras, the time now and the time
 zone are arguments.
 """
@@ -28,8 +28,12 @@ from kilocam.events.search.lexicon import (
     is_visible_kind,
     kind_of,
 )
-from kilocam.events.search.named_cameras import as_named, find_cameras, unquote_names
-from kilocam.events.search.place_words import add_place_words
+from kilocam.events.search.named_cameras import (
+    add_place_words,
+    as_named,
+    find_cameras,
+    unquote_names,
+)
 from kilocam.events.search.time_parser import parse_time_expression, reject_unparsed_time
 from kilocam.events.search.vocabulary import (
     COLOURS,

@@ -14,12 +14,12 @@ from kilocam.core.database import NoPartition, Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.reported_status import CameraFault
 from kilocam.events.columns import load_event_queries
-from kilocam.events.errors import EventsNotFound, map_event_errors
+from kilocam.events.errors import EventsNotFound
 from kilocam.events.kinds.reported_events import EventSource, FaultVerdict, ReportedEvent
 from kilocam.events.partitions import valid_day
 from kilocam.events.store.reported_events import save_reported_events, stored_event_ids
 from kilocam.events.store.unstorable_windows import UnstorableWindows
-from kilocam.events.transactions import event_transaction
+from kilocam.events.transactions import event_transaction, map_event_errors
 
 _EVENTS_SQL = load_event_queries()
 _SQL = load_queries("kilocam.events.store", "camera_faults.sql")

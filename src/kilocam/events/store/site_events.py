@@ -14,7 +14,7 @@ from kilocam.core.database import NoPartition, TenantDatabase, Transaction
 from kilocam.core.types.object_classes import SOUND, SPEECH, TEXT
 from kilocam.core.types.reported_status import CameraFault
 from kilocam.events.columns import load_event_queries
-from kilocam.events.errors import InvalidEventRequest, map_event_errors
+from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.imported_ranges import ImportedRange, ImportedRanges, load_last_imports
 from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 from kilocam.events.kinds.event_attributes import STATE
@@ -25,7 +25,7 @@ from kilocam.events.store.camera_faults import save_lasting_faults
 from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.store.faces import hold_people
 from kilocam.events.store.unstorable_windows import UnstorableWindows
-from kilocam.events.transactions import event_transaction
+from kilocam.events.transactions import event_transaction, map_event_errors
 
 _SQL = load_event_queries()
 _IMPORT_SQL = load_event_queries(file="imported_ranges.sql")

@@ -34,10 +34,10 @@ from kilocam.events.plates.disclosure import (
     is_masked,
     load_for_events,
 )
-from kilocam.events.visibility.mask_access import MaskAccess, sees_unmasked
+from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.events.visibility.stream_choice import StreamChooser, StreamRequest
 from kilocam.fleet import CameraRuleStore, Fleet, FleetNotFound, FleetUnavailable
-from kilocam.fleet.access import Caller, Problem
+from kilocam.fleet.access import Caller, Problem, sees_unmasked
 from kilocam.fleet.names.known_names import NO_PEOPLE, KnownNames, KnownPeople
 from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.plates.lists import PlateDirectory
@@ -228,6 +228,8 @@ class CameraLookup:
         events = [event for event in events if caller.principal.sees(event.camera)]
         with_text = {e.camera for e in events if e.text or e.description or e.plate or e.tags}
         with_face = {each.camera for each in events if each.face}
+        if not (with_text or with_face):
+            return tuple(events)
         hidden = await self._hidden(caller, with_text | with_face)
         if with_face:
             people = (await self._permitted_people(caller)).behind(hidden)

@@ -13,8 +13,8 @@ from kilocam.core import CameraKey, KilocamError, redact_url_paths
 from kilocam.core.failures import task_failure
 from kilocam.core.files import write_atomic
 from kilocam.core.types.camera_rules import REDACT_ALL, Redactions
-from kilocam.fleet import FleetNotFound, Role
-from kilocam.fleet.access import Caller, Problem, role_allows
+from kilocam.fleet import FleetNotFound
+from kilocam.fleet.access import Caller, Problem, sees_unmasked
 from kilocam.fleet.access.added_masks import added_masks
 from kilocam.recording.playback import UNALTERED_VIEW, UNMASKED_VIEW, ViewOptions, masked_view
 from kilocam.recording.types.sub_streams import camera_of
@@ -39,11 +39,6 @@ class _CachedMasks:
 
 class IncompleteMasks(dict[CameraKey, Redactions]):
     """The masks of all tenants but those whose shard is away."""
-
-
-def sees_unmasked(caller: Caller) -> bool:
-    """Whether the caller sees hidden areas."""
-    return role_allows(caller.principal.role, Role.OPERATOR)
 
 
 def redact_urls_for(caller: Caller, text: str) -> str:

@@ -7,7 +7,7 @@ Start reading at: `caller.py`.
 """
 
 from kilocam.fleet.access.binary_answer import BinaryAnswer, SizedBody
-from kilocam.fleet.access.caller import NO_CAMERA, Caller, Reach, role_allows
+from kilocam.fleet.access.caller import NO_CAMERA, Caller, Reach, role_allows, sees_unmasked
 from kilocam.fleet.access.problem import Problem, check_time_order, unauthenticated_problem
 
 __all__ = [
@@ -19,5 +19,6 @@ __all__ = [
     "SizedBody",
     "check_time_order",
     "role_allows",
+    "sees_unmasked",
     "unauthenticated_problem",
 ]

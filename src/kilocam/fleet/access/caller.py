@@ -145,3 +145,8 @@ class Caller:
                 detail=detail[:1000],
             )
             self.audit_log.add(entry, repeats=repeats)
+
+
+def sees_unmasked(caller: Caller) -> bool:
+    """Whether the caller sees hidden areas."""
+    return role_allows(caller.principal.role, Role.OPERATOR)

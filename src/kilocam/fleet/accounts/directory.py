@@ -28,7 +28,7 @@ from kilocam.fleet import (
     Unauthenticated,
 )
 from kilocam.fleet.accounts.user import User
-from kilocam.fleet.time_zone import ChosenTimeZone
+from kilocam.fleet.tenant_choices import ChosenTimeZone
 
 _REFRESH_S = 30
 _RECHECK_S = 1.0

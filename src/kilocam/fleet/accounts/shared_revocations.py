@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from kilocam.core import HOUR_US, RetryDelay, now_us
 from kilocam.core.bus import Bus, BusError, KeyValueChange, KeyValueStore, RevisionConflict
 from kilocam.fleet.access.peers import ApiPeers
-from kilocam.fleet.accounts.revocations import Revocations
+from kilocam.fleet.accounts.sessions import Revocations
 
 _SHORT_S, _LONG_S = 2 * 3600, 32 * 86_400
 """How long the buckets keep entries: an hour and more beyond their end, for clocks that differ."""

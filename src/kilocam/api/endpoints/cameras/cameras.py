@@ -21,7 +21,7 @@ from kilocam.core.types.reported_status import (
     ReportedCameraStatus,
 )
 from kilocam.events.imported_ranges import ImportedExtent
-from kilocam.events.visibility.mask_access import redact_urls_for, sees_unmasked
+from kilocam.events.visibility.mask_access import redact_urls_for
 from kilocam.fleet import (
     Camera,
     CameraDetails,
@@ -29,7 +29,7 @@ from kilocam.fleet import (
     FleetNotFound,
     Role,
 )
-from kilocam.fleet.access import Caller, Reach
+from kilocam.fleet.access import Caller, Reach, sees_unmasked
 from kilocam.fleet.access.tenant_reach import NetworkGuard, address_check
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.sites.regions.imported_times import ImportedTimes

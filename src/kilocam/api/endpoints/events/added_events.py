@@ -17,7 +17,6 @@ from kilocam.events import (
     ReportedEventStore,
     stored_labels,
 )
-from kilocam.events.errors import map_event_errors
 from kilocam.events.kinds.analysis_results import ResultDeferred
 from kilocam.events.kinds.reported_events import (
     EXTERNAL_LABEL,
@@ -29,6 +28,7 @@ from kilocam.events.kinds.reported_events import (
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.events.search.lexicon import class_of
 from kilocam.events.store.reported_events import MAX_TEXT_LENGTH
+from kilocam.events.transactions import map_event_errors
 from kilocam.fleet import Fleet, InvalidField, Role
 from kilocam.fleet.access import Caller, Reach
 from kilocam.sites.calls.region_calls import Regions

@@ -6,8 +6,7 @@ from dataclasses import replace
 from kilocam.core.types.plates import PlateFilter
 from kilocam.events import EventFilter
 from kilocam.events.kinds.event_attributes import FACE_KNOWN, FACE_NOT_SEEN, FACE_STRANGER
-from kilocam.events.visibility.mask_access import sees_unmasked
-from kilocam.fleet.access import Caller, Problem
+from kilocam.fleet.access import Caller, Problem, sees_unmasked
 from kilocam.fleet.names.known_names import KnownNames
 
 _FACES = (FACE_KNOWN, FACE_STRANGER, FACE_NOT_SEEN)

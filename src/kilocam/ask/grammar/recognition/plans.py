@@ -21,7 +21,7 @@ from kilocam.events.kinds.event_attributes import (
 from kilocam.events.kinds.sounds import SOUNDS, expand_sounds
 from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.search.lexicon import LINKS, is_visible_kind, kind_of
-from kilocam.events.search.place_words import PLACE_WORDS
+from kilocam.events.search.named_cameras import PLACE_WORDS
 from kilocam.events.types import AttributeFilter, EventFilter
 
 MAX_NAMES = 5

@@ -19,7 +19,7 @@ from kilocam.ask.grammar.subjects import is_content
 from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.events.kinds.event_attributes import DELIVERED, FACE_KNOWN, FACE_STRANGER, TAKEN
 from kilocam.events.search import lexicon
-from kilocam.events.search.place_words import PLACE_WORDS
+from kilocam.events.search.named_cameras import PLACE_WORDS
 from kilocam.events.search.vocabulary import word_set
 
 _PARCELS = word_set("package packages parcel parcels delivery deliveries")

@@ -30,7 +30,7 @@ from kilocam.core.languages import translate
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.search.lexicon import kind_of
-from kilocam.events.search.place_words import PLACE_WORDS
+from kilocam.events.search.named_cameras import PLACE_WORDS
 
 _THINGS = {
     r"(?:gate|door|garage|shutter|barrier|window|lid|blind|curtain|awning|shed|cover)s?|hatch":

@@ -7,7 +7,7 @@ from uuid import UUID
 
 from kilocam.core import CameraKey, Span, Window
 from kilocam.core.database import BATCH_ROWS, Row, TenantDatabase, Transaction
-from kilocam.events.columns import decode_attributes, load_event_queries
+from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.hits import apply_rules
 from kilocam.events.store.contributions import (
@@ -21,6 +21,7 @@ from kilocam.events.transactions import (
     locked_transaction,
     use_custom_plans,
 )
+from kilocam.events.types import decode_attributes
 from kilocam.fleet import load_camera_rules
 from kilocam.recording.types.erasures import Erasure
 

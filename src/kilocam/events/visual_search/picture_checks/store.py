@@ -7,8 +7,7 @@ from dataclasses import dataclass
 
 from kilocam.core.database import NoPartition, TenantDatabase
 from kilocam.events.columns import load_event_queries
-from kilocam.events.errors import map_event_errors
-from kilocam.events.transactions import custom_plan_transaction
+from kilocam.events.transactions import custom_plan_transaction, map_event_errors
 from kilocam.events.types import Event
 
 _SQL = load_event_queries("kilocam.events.visual_search.picture_checks")

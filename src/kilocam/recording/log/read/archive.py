@@ -14,6 +14,7 @@ from kilocam.recording.log.index import JITTER_TOLERANCE_US, IndexEntry
 from kilocam.recording.log.read.coverage import (
     build_coverage,
     footage_spans,
+    mark_stills,
     with_away,
     with_erased,
 )
@@ -31,7 +32,6 @@ from kilocam.recording.log.read.merge import (
 from kilocam.recording.log.read.piece_parts import PiecePart, piece_part, record_part
 from kilocam.recording.log.read.record_reader import RecordReader
 from kilocam.recording.log.read.sources import RecordSource
-from kilocam.recording.log.read.stills import mark_stills
 from kilocam.recording.log.unsealed_files import UnsealedFileLookup
 from kilocam.recording.types.erasures import NO_ERASURES, ErasureList
 from kilocam.recording.types.sub_streams import is_sub_stream

@@ -40,7 +40,6 @@ from kilocam.api.forwarding.ways import make_dispatcher
 from kilocam.api.https.listener import HttpsListener
 from kilocam.api.problems import ProblemTranslator
 from kilocam.api.request_tracing import TracingMiddleware
-from kilocam.api.route_set import RouteSet
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.api.routes.event_hook import EventHookRoutes
 from kilocam.api.routes.event_stream import EventStreamRoutes
@@ -51,6 +50,7 @@ from kilocam.api.routes.site_media import SiteSegments
 from kilocam.api.routes.talk_websocket import TalkWebSocket
 from kilocam.api.routes.tunnel_route import TunnelRoute
 from kilocam.api.routes.user_sign_in import UserSignInRoutes
+from kilocam.api.routing import RouteSet
 from kilocam.api.web import page_directory
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.cameras.onvif.controls import CameraControls

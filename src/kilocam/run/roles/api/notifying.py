@@ -61,7 +61,7 @@ from kilocam.fleet import (
     load_camera_rules,
 )
 from kilocam.fleet.access import Caller
-from kilocam.fleet.time_zone import load_time_zone
+from kilocam.fleet.tenant_choices import load_time_zone
 from kilocam.run.installation.installation import Installation
 from kilocam.run.roles.api.endpoint_groups import (
     EndpointGroup,

@@ -8,10 +8,9 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.core.languages import translate
-from kilocam.events.search.event_search import MAX_PAGE_SIZE
 from kilocam.events.search.hybrid import PictureSearch, RankPictures
 from kilocam.events.search.merging import merge_picture_matches
-from kilocam.events.types import EventFilter, PictureMatches
+from kilocam.events.types import MAX_PAGE_SIZE, EventFilter, PictureMatches
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access import Caller
 from kilocam.sites.calls.region_calls import CENTRAL

@@ -29,18 +29,12 @@ from kilocam.events import (
     ResultPage,
     SearchMatch,
 )
-from kilocam.events.search.event_search import (
-    HIDDEN_RESERVE,
-    MAX_PAGE_SIZE,
-    NO_CONTEXT,
-    EventSearch,
-    SearchStep,
-    pass_all,
-)
+from kilocam.events.search.event_search import NO_CONTEXT, EventSearch, SearchStep, pass_all
 from kilocam.events.search.facets import MatchScope, merge_facets
 from kilocam.events.search.merging import divide_candidates, keep_best_matches
 from kilocam.events.search.query_parser import SearchQuery
 from kilocam.events.search.ranking import ALL_CANDIDATES, CandidateLimits, CandidateStarts
+from kilocam.events.types import HIDDEN_RESERVE, MAX_PAGE_SIZE
 from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
 from kilocam.fleet.access import Caller
 from kilocam.sites.calls.region_calls import CENTRAL, Regions

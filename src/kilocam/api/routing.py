@@ -1,20 +1,51 @@
-"""A route that builds its validators when it is first used.
+"""Routes that need no service to be built, and no validator until they are used.
 
-Building those of all routes takes a second at each start, and most processes use only a few.
+So the API can be described without a database. Building all validators would take a second at each
+start, and most processes use only a few.
 """
 
+import inspect
 import threading
-from collections.abc import Callable
-from functools import partial
-from typing import Any
+from collections.abc import Awaitable, Callable
+from functools import partial, wraps
+from typing import Any, Self
 
+from fastapi import FastAPI
 from fastapi.routing import APIRoute
 from starlette.routing import Match, compile_path
 from starlette.types import Scope
 from typing_extensions import override
 
+_Handler = Callable[..., Awaitable[Any]]  # `Any`: FastAPI reads the real types
 _building = threading.RLock()
 """The OpenAPI document is made in a thread, while requests arrive."""
+
+
+class RouteSet:
+    """The class adds routes to an application. An object of it has the services, and answers."""
+
+    @classmethod
+    def handler(cls, app: FastAPI, method: _Handler) -> _Handler:
+        """The function for a route; it calls a method on the object that serves `app`."""
+
+        @wraps(method)
+        async def handle(*arguments: object, **named: object) -> object:
+            return await method(cls.serving(app), *arguments, **named)
+
+        signature = inspect.signature(method)
+        _self, *parameters = signature.parameters.values()
+        vars(handle)["__signature__"] = signature.replace(parameters=parameters)
+        return handle
+
+    @classmethod
+    def serving(cls, app: FastAPI) -> Self:
+        """The object that answers for this class."""
+        found: Self = getattr(app.state, cls.__name__)
+        return found
+
+    def serve(self, app: FastAPI) -> None:
+        """Answer the routes of its class from now on."""
+        setattr(app.state, type(self).__name__, self)
 
 
 class EndpointFactory(partial[Callable[..., Any]]):
