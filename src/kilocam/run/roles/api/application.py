@@ -73,9 +73,8 @@ from kilocam.run.roles.api.endpoint_groups import (
     event_endpoints,
     read_model_status,
 )
-from kilocam.run.roles.api.erasing import erasure_endpoints
+from kilocam.run.roles.api.footage_changes import erasure_endpoints, import_endpoints
 from kilocam.run.roles.api.health_overview import build_health, machine_admin, wall_endpoints
-from kilocam.run.roles.api.imports import import_endpoints
 from kilocam.run.roles.api.known_people import people_endpoints
 from kilocam.run.roles.api.notifying import build_notifying
 from kilocam.run.roles.api.server import ApiServer, open_clip_files

@@ -1,12 +1,20 @@
-"""Builds the endpoints that erase footage and all that was derived from it."""
+"""Builds the endpoints that import, shift and erase footage."""
+
+from contextlib import AsyncExitStack
 
 from kilocam.alerts.outputs import OutputStatusReader
-from kilocam.api.endpoints.erasure import ErasureEndpoints
+from kilocam.api.endpoints.erasure import ErasureEndpoints, ShiftEndpoints
+from kilocam.api.endpoints.footage.imports import ImportEndpoints, UploadEndpoints
+from kilocam.cameras.importing.operations.import_footage import FootageImporter
+from kilocam.cameras.importing.operations.shift_footage import FootageShifter
 from kilocam.core.bus import Bus
+from kilocam.events.backfill.import_orders import ImportAnalysisOrders
+from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.events.retention.erased_rows.tables import RowEraser
 from kilocam.fleet import SiteCameras
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.recording.evidence import ClipFiles
+from kilocam.run.installation.imports import open_import_client
 from kilocam.run.installation.installation import Installation
 from kilocam.run.roles.api.stores import ApiStores
 from kilocam.sites.erasure.preview import LocalPreview
@@ -36,3 +44,20 @@ def erasure_endpoints(
     )
     events = EventLookup(stores.events, stores.cameras, stores.regions)
     return ErasureEndpoints(long, sites, stores.cameras, events), sites, steps
+
+
+def import_endpoints(
+    installation: Installation, stores: ApiStores, bus: Bus | None, stack: AsyncExitStack
+) -> tuple[UploadEndpoints, ImportEndpoints, ShiftEndpoints]:
+    """Their workers end when `stack` closes."""
+    client, long = open_import_client(installation, stack), stores.operations
+    ranges, orders = ImportedRanges(stores.database), ImportAnalysisOrders(long.store, bus)
+    return (
+        UploadEndpoints(client, stores.users.zone),
+        ImportEndpoints(FootageImporter(long, stores.fleet, stores.users, client, ranges, orders)),
+        ShiftEndpoints(
+            FootageShifter(
+                long, stores.fleet, stores.users, client, ranges, orders, stores.playback
+            )
+        ),
+    )
