@@ -46,8 +46,7 @@ from kilocam.ask.text_format import (
 )
 from kilocam.ask.types import BUILT_IN, Reply
 from kilocam.ask.wording.answer_text import format_answer, format_pending_answer
-from kilocam.ask.wording.event_text import describe_classes, quote_words
-from kilocam.ask.wording.match_text import describe_scope
+from kilocam.ask.wording.event_text import describe_classes, describe_scope, quote_words
 from kilocam.core.ids import EventSource
 from kilocam.core.languages import translate, translate_count
 from kilocam.core.types.object_classes import DETECTOR_LABELS, SPEECH

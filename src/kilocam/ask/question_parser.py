@@ -11,17 +11,17 @@ from datetime import UTC, tzinfo
 
 from kilocam.ask.grammar import follow_ups, intents
 from kilocam.ask.grammar.alerts import read_alert
-from kilocam.ask.grammar.cited_event import read_event_question, read_neighbour
 from kilocam.ask.grammar.clauses import QuestionContext, read_clause
 from kilocam.ask.grammar.comparisons import read_comparison
-from kilocam.ask.grammar.idioms import remove_politeness, remove_request
-from kilocam.ask.grammar.quantities import read_asked_quantities
-from kilocam.ask.grammar.question_conditions import (
+from kilocam.ask.grammar.conditions import (
     cut_breakdown,
     read_absence,
+    read_asked_quantities,
     read_hits,
     read_sequence,
 )
+from kilocam.ask.grammar.follow_ups import read_event_question, read_neighbour
+from kilocam.ask.grammar.idioms import remove_politeness, remove_request
 from kilocam.ask.grammar.recognition.sentences import read_recognised
 from kilocam.ask.grammar.refusals import NO_COMPARISON, TOO_MUCH, check_plan, refusal
 from kilocam.ask.grammar.remainder import apply_remainder

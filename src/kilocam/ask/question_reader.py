@@ -13,7 +13,7 @@ from kilocam.ask.grammar.alerts import is_alert_request
 from kilocam.ask.grammar.clauses import QuestionContext
 from kilocam.ask.grammar.intents import named_intent
 from kilocam.ask.grammar.recognition.plans import settle_plan
-from kilocam.ask.grammar.recognition.sounds import with_sound_words
+from kilocam.ask.grammar.recognition.sentences import with_sound_words
 from kilocam.ask.grammar.refusals import refusal
 from kilocam.ask.grammar.remainder import QUOTED
 from kilocam.ask.grammar.schedules.reader import SeparateTimes, UnreadTime, read_schedule
@@ -35,7 +35,7 @@ from kilocam.ask.reading.mentions import find_mentions, find_time_words
 from kilocam.ask.reading.rewording import RewordingModel, UnusableRewording, check_support
 from kilocam.ask.reading.sentence_parser import SentenceParser
 from kilocam.ask.reading.small_talk import Message, complete_request, split_message
-from kilocam.ask.reading.unread_words import has_doubtful_subject
+from kilocam.ask.reading.unknown_words import has_doubtful_subject
 from kilocam.ask.text_format import format_camera, format_period, join_parts, join_words
 from kilocam.ask.types import Question, Step, Suggestion
 from kilocam.ask.wording.event_text import describe_classes, describe_place, name_class, quote

@@ -21,8 +21,7 @@ from kilocam.ask.text_format import (
 )
 from kilocam.ask.types import BUILT_IN, CurrentPicture, Reply, Step
 from kilocam.ask.wording.answer_text import count_present, format_answer
-from kilocam.ask.wording.event_text import describe_event, list_events
-from kilocam.ask.wording.match_text import describe_matches
+from kilocam.ask.wording.event_text import describe_event, describe_matches, list_events
 from kilocam.core.languages import translate, translate_count
 from kilocam.events.kinds.model_states import VISION_MODEL
 from kilocam.events.search.lexicon import CYCLIST

@@ -9,9 +9,9 @@ from kilocam.ask.answers.condition_checks import has_conditions
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.pictures import check_pictures, describe_verdict
 from kilocam.ask.caller_data import ToolRefused
-from kilocam.ask.doubtful_classes import is_doubtful
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion, is_present
 from kilocam.ask.plan_result import MAX_CITATIONS
+from kilocam.ask.reliable_events import is_doubtful
 from kilocam.ask.text_format import (
     format_clock,
     format_length,

@@ -26,11 +26,12 @@ from kilocam.ask.types import Reply, SummarySection
 from kilocam.ask.wording.answer_text import format_answer, sort_by_time
 from kilocam.ask.wording.event_text import (
     describe_event,
+    describe_matches,
     describe_object,
+    describe_shares,
     name_class,
     quote,
 )
-from kilocam.ask.wording.match_text import describe_matches, describe_shares
 from kilocam.core.languages import capitalise, translate, translate_count
 from kilocam.core.types.object_classes import SPEECH
 from kilocam.core.units import SECOND_US

@@ -4,9 +4,8 @@ import re
 from dataclasses import replace
 from typing import Literal
 
-from kilocam.ask.grammar.clauses import Clause, QuestionContext
+from kilocam.ask.grammar.clauses import Clause, QuestionContext, unknown_camera_error
 from kilocam.ask.grammar.noun_phrases import split_words
-from kilocam.ask.grammar.places import unknown_camera_error
 from kilocam.ask.grammar.refusals import (
     NO_STATES,
     NOT_UNDERSTOOD,

@@ -30,8 +30,7 @@ from kilocam.ask import (
 )
 from kilocam.ask.caller_data import CallerData, RequestRules
 from kilocam.ask.plan import TEXT_CLASSES
-from kilocam.ask.reads.choice import Answer, CallerReads, ReadPurpose, UseReads
-from kilocam.ask.reads.local_reads import LocalReads
+from kilocam.ask.reads.local_reads import Answer, CallerReads, LocalReads, ReadPurpose, UseReads
 from kilocam.core import format_time
 from kilocam.core.languages import ENGLISH, parse_language, use_language
 from kilocam.core.types.api_model import ApiModel, Moment

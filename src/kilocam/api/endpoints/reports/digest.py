@@ -9,7 +9,7 @@ from pydantic import BeforeValidator, Field, WithJsonSchema
 
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.typed_times import ZoneOf
-from kilocam.ask.reads.choice import CallerReads
+from kilocam.ask.reads.local_reads import CallerReads
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events import Event

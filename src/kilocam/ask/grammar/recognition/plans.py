@@ -3,8 +3,8 @@
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
-from kilocam.ask.grammar.recognition.box_names import find_boxes, find_state
 from kilocam.ask.grammar.recognition.sentences import FACE_WORDS, PARCEL_WORDS
+from kilocam.ask.grammar.recognition.states import find_boxes, find_state
 from kilocam.ask.grammar.refusals import NO_RELATION, refusal
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion

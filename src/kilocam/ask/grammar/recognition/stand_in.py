@@ -8,7 +8,7 @@ import re
 from dataclasses import replace
 
 from kilocam.ask.grammar.clauses import QuestionContext
-from kilocam.ask.grammar.question_conditions import Read
+from kilocam.ask.grammar.conditions import Read
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.events.search.lexicon import LINKS

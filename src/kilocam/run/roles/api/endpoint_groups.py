@@ -60,8 +60,7 @@ from kilocam.api.endpoints.system.time_zone import TimeZoneEndpoints
 from kilocam.api.input_checks import parse_input
 from kilocam.api.problems import ProblemTranslator
 from kilocam.ask.caller_data import RequestRules
-from kilocam.ask.reads.choice import CallerReads
-from kilocam.ask.reads.local_reads import ReadSources
+from kilocam.ask.reads.local_reads import CallerReads, ReadSources
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.cameras.setup.csv_import import CsvImporter
 from kilocam.core import SystemClock

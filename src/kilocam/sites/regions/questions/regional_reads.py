@@ -12,8 +12,14 @@ from kilocam.alerts.types import Alert
 from kilocam.alerts.visibility import visible_alerts
 from kilocam.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, CameraState, RecordedFootage
 from kilocam.ask.coverage import MAX_CAMERAS
-from kilocam.ask.reads.choice import Answer, ReadPurpose, UseReads
-from kilocam.ask.reads.local_reads import LocalReads, ReadSources, add_extents
+from kilocam.ask.reads.local_reads import (
+    Answer,
+    LocalReads,
+    ReadPurpose,
+    ReadSources,
+    UseReads,
+    add_extents,
+)
 from kilocam.ask.reads.types import RecognitionSetup
 from kilocam.core.languages import translate
 from kilocam.core.types.api_model import Nothing
