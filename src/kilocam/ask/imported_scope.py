@@ -21,11 +21,12 @@ _DAY = (
 )
 
 
-def name_film(text: str, cameras: Sequence[NamedCamera], *, has_cited: bool) -> str:
+def name_film(
+    text: str, films: Sequence[str], cameras: Sequence[NamedCamera], *, has_cited: bool
+) -> str:
     """Replace "in the video" by the cameras without an address, if it can mean only those."""
-    films = [each.id for each in cameras if isinstance(each, CameraState) and not each.is_live]
     are_all = len(films) == len(cameras)
-    if not films or not (are_all or (len(films) == 1 and not has_cited)):
+    if not (are_all or (len(films) == 1 and not has_cited)):
         return text
     names = (name.lower() for each in cameras for name in (each.id, each.name))
     if any(re.search(_THE_FILM, f" at {each}") for each in names):
@@ -37,7 +38,7 @@ def name_film(text: str, cameras: Sequence[NamedCamera], *, has_cited: bool) -> 
 
 
 class ImportedScope:
-    """For the cameras of one question."""
+    """For the cameras of one question, if some have no address."""
 
     def __init__(self, cameras: Sequence[CameraState]) -> None:
         self._ids = [each.id for each in cameras]
@@ -70,12 +71,12 @@ class ImportedScope:
             return None
         return whole.end_us if re.search(_CLOCK_TIME, text) else None
 
-    def expected_times(self, cameras: Sequence[str], from_us: int, to_us: int) -> dict[str, Span]:
-        """The cameras that should have footage in a time, and when.
+    def expected_times(self, cameras: Sequence[str], whole: Span) -> dict[str, Span]:
+        """The cameras that should have footage in a time, and when; empty if all, throughout.
 
         The time around a film is no gap, unless the user has asked only films about that time.
         """
-        whole = Span(start_us=from_us, end_us=to_us)
+        from_us, to_us = whole.start_us, whole.end_us
         times = {}
         if self._has_set_time or self._has_live(cameras):
             for camera in cameras:
@@ -86,7 +87,7 @@ class ImportedScope:
                 ):
                     start_us, end_us = max(own.start_us, from_us), min(own.end_us, to_us)
                     times[camera] = Span(start_us=start_us, end_us=end_us)
-        return times or dict.fromkeys(cameras, whole)
+        return times
 
     def is_whole(self, cameras: Sequence[str], from_us: int, to_us: int) -> bool:
         """Whether a time is that of all the footage of cameras without an address."""

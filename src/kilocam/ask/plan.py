@@ -12,7 +12,7 @@ from kilocam.core.schedules.weekly import ActiveTimes
 from kilocam.core.types.plates import PlateFilter
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.phrases import Phrase, extract_phrases
-from kilocam.events.search.lexicon import CLASS_GROUPS
+from kilocam.events.search.lexicon import CLASS_GROUPS, CYCLIST
 from kilocam.events.search.vocabulary import (
     ANY_PERSON_WORDS,
     CLOTHING_WORDS,
@@ -217,6 +217,33 @@ class QuestionPlan:
     def is_about_parcels(self) -> bool:
         """States without a box are those of parcels."""
         return bool(self.further.states) and not self.further.state_box
+
+    @property
+    def has_conditions(self) -> bool:
+        """Whether a question has a part that `ConditionChecks` applies."""
+        further = self.without_recognition().further
+        return self.intent is not Intent.ALERT and bool(self.related or further != NO_CONDITION)
+
+    @property
+    def may_name_rules(self) -> bool:
+        """Whether some of its words may mean a drawn zone or line."""
+        return bool(self.rules or self.words or self.direction)
+
+    @property
+    def has_words(self) -> bool:
+        """Whether it names something that the fields of an event do not tell."""
+        return bool(self.text or self.unseen or self.description)
+
+    @property
+    def may_need_pictures(self) -> bool:
+        """Whether only a picture may tell a match. A cyclist can have the track of a bicycle."""
+        return bool(self.description) or self.labels == (CYCLIST,)
+
+    @property
+    def may_deny_more(self) -> bool:
+        """Whether an answer with matches may also say that something was not there."""
+        is_extreme = self.intent in (Intent.FIRST, Intent.LAST)
+        return self.intent is Intent.ANY or is_extreme or self.present or bool(self.together)
 
     def with_further(self, **fields: object) -> Self:
         """The plan with these fields in `further`, as far as they are not empty."""

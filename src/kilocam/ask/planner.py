@@ -73,7 +73,9 @@ async def run_plan(
         UnsupportedQuestion: it cannot be answered after all.
         ToolRefused: data could not be read.
     """
-    plan = await resolve_conditions(finder, finder.imported.with_time(plan))
+    plan = finder.imported.with_time(plan) if finder.imported else plan
+    if plan.has_conditions or plan.may_name_rules or plan.per or plan.versus:
+        plan = await resolve_conditions(finder, plan)
     if plan.intent is Intent.CAMERAS:
         return answer_camera_status(plan, await finder.data.with_statuses(finder.cameras))
     if plan.intent is Intent.COVERAGE:
@@ -94,8 +96,10 @@ async def _choose_answer(
     answer = _OWN_ANSWERS.get(plan.intent, answer_about_event if plan.event else _answer_events)
     if plan.action and plan.intent in (Intent.EVENT, Intent.SUMMARY):
         answer = _answer_action
-    reply = await (choose_condition_answer(plan) or answer)(finder, plan, pictures_s)
-    reply = await add_misheard_speech(finder, plan, reply, sentence)
+    special = choose_condition_answer(plan) if plan.has_conditions or plan.per else None
+    reply = await (special or answer)(finder, plan, pictures_s)
+    if plan.has_words or plan.intent is Intent.FIND:
+        reply = await add_misheard_speech(finder, plan, reply, sentence)
     return await add_who(finder, plan, reply) if plan.asks_who else reply
 
 
@@ -124,20 +128,21 @@ async def _answer_events(finder: EventFinder, plan: QuestionPlan, pictures_s: fl
     if plan.intent is Intent.SUMMARY and is_general and is_countable(plan) and not plan.now:
         return await summarise(finder, plan)
     found = found_by_plan = await finder.find(plan)
-    check = ClassCheck(finder, pictures_s)
+    check = ClassCheck(finder, pictures_s) if plan.intent is Intent.ANY else None
     if not found.events:
         found = await _find_in_texts(finder, found)
     if label := _external_class(found):  # no doubt is left, and no picture could add anything
         found = await finder.with_coverage(found, found.events)
         plan = replace(plan, labels=(label,), words=(), description="", unseen="", is_name=False)
         found = replace(found, plan=plan)
-    elif judged := await judge_pictures(finder, found_by_plan, pictures_s, keeps_unsure=True):
+    elif plan.may_need_pictures and (
+        judged := await judge_pictures(finder, found_by_plan, pictures_s, keeps_unsure=True)
+    ):
         reply = answer_by_pictures(finder, judged, found.events if plan.words else ())
-        if judged.result.confirmed:
-            return await add_unknown_things(finder, judged.matches, reply)
-        return await check.check_no(
-            replace(judged.matches, plan=plan), reply, judged.candidates.events
-        )
+        found = judged.matches if judged.result.confirmed else replace(judged.matches, plan=plan)
+        if check and not judged.result.confirmed:
+            return await check.check_no(found, reply, judged.candidates.events)
+        return await add_unknown_things(finder, found, reply)
     if not found.has_all and plan.intent is Intent.FIRST:
         raise UnsupportedQuestion(
             translate(
@@ -153,10 +158,12 @@ async def _answer_events(finder: EventFinder, plan: QuestionPlan, pictures_s: fl
     found = await finder.with_coverage(found, found.events)
     found = found if found.events else await with_blind_times(finder, found)
     reply = await _describe_events(finder, found)
-    if found.events:
+    if check and found.events:
         reply = await check.check_yes(found, await add_unknown_things(finder, found, reply))
-    else:
+    elif check:
         reply = await check.check_no(found, reply)
+    elif not found.events or found.plan.may_deny_more:
+        reply = await add_unknown_things(finder, found, reply)
     if plan.description and (found.events or reply.refused):
         return replace(reply, missing_model=await _find_missing_model(finder, plan))
     return reply
@@ -269,7 +276,7 @@ async def _find_in_texts(finder: EventFinder, found: PlanResult) -> PlanResult:
 async def _answer_coverage(finder: EventFinder, plan: QuestionPlan) -> Reply:
     from_us, to_us = finder.search_range(replace(plan, newest=False))
     assert from_us is not None
-    cameras = finder.imported.expected_times(plan.cameras or finder.names, from_us, to_us)
+    cameras = finder.expected_times(plan.cameras or finder.names, from_us, to_us)
     found = await find_coverage(
         finder.data,
         list(cameras),

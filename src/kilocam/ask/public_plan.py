@@ -147,7 +147,7 @@ class Plan(PlanPart):
 def to_public(plan: QuestionPlan) -> Plan:
     """Return the plan for clients; `from_public` reads it again."""
     words = plan.description.split() if plan.is_foreign and not plan.labels else plan.remainder
-    hours, schedule = split_times(plan.hours)
+    hours, schedule = split_times(plan.hours) if plan.hours else (None, None)
     return Plan(
         **dict(_public_part(plan)),
         intent=plan.intent,

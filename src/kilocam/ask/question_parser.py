@@ -26,8 +26,8 @@ from kilocam.ask.grammar.recognition.sentences import read_recognised
 from kilocam.ask.grammar.refusals import NO_COMPARISON, TOO_MUCH, check_plan, refusal
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.imported_scope import name_film
-from kilocam.ask.plan import Intent, QuestionPlan
-from kilocam.ask.reads.types import NO_SETUP, RecognitionSetup
+from kilocam.ask.plan import NO_CONDITION, Intent, QuestionPlan
+from kilocam.ask.reads.types import NO_SETUP, RecognitionSetup, list_films
 from kilocam.core.names import NamedCamera
 from kilocam.events.search.named_cameras import as_named
 from kilocam.events.search.query_parser import normalise_characters
@@ -82,7 +82,10 @@ def parse_question(
         setup=setup,
     )
     asked = remove_politeness(asked)
-    asked = name_film(asked, context.cameras, has_cited=bool(previous and previous.cited))
+    if films := list_films(context.cameras):
+        asked = name_film(
+            asked, films, context.cameras, has_cited=bool(previous and previous.cited)
+        )
     plan = read_alert(asked, context, is_alert=is_alert)
     plan = plan or read_recognised(remove_request(asked), context, _read_question)
     plan = apply_remainder(plan, plan.remainder)  # the intent may have changed since
@@ -122,10 +125,14 @@ def _read_one(sentence: str, context: QuestionContext) -> QuestionPlan:
     )
     if clause.plan.intent is not Intent.PEAK:
         clause = read_asked_quantities(clause)
-    if not (is_whole or clause.plan.further.filled_fields()) and (
-        plan := intents.read_view_question(plain)
-        or intents.read_footage_question(plain)
-        or read_event_question(plain, context)
+    if (
+        not is_whole
+        and clause.plan.further == NO_CONDITION
+        and (
+            plan := intents.read_view_question(plain)
+            or intents.read_footage_question(plain)
+            or read_event_question(plain, context)
+        )
     ):
         return plan
     if follow_ups.is_fragment(clause, context, has_marker=has_marker):

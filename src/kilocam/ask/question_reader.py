@@ -121,7 +121,8 @@ class QuestionReader:
         plan, finder = await self._read(), self._finder
         if (plan.is_recognised or plan.is_about_sounds) and not finder.setup.has_abilities:
             finder.setup = await finder.data.with_abilities(finder.setup)
-        return settle_plan(plan, finder.setup, finder.cameras)
+        needs_setup = plan.is_recognised or plan.is_name or plan.versus
+        return settle_plan(plan, finder.setup, finder.cameras) if needs_setup else plan
 
     async def _read(self) -> QuestionPlan:
         question, parser = self._question, self._parser
@@ -138,7 +139,8 @@ class QuestionReader:
             return self._since_last_visit(plan)
         try:
             plan = await self._parse()
-            if now_us := self._finder.imported.present_for(plan, self._sentence.english):
+            imported = self._finder.imported
+            if imported and (now_us := imported.present_for(plan, self._sentence.english)):
                 parser.context = replace(parser.context, now_us=now_us)
                 plan = await self._parse()
         except InvalidEventRequest as error:

@@ -7,7 +7,6 @@ import time
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kilocam.ask.answers.condition_checks import has_conditions
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.pictures import (
     JudgedEvents,
@@ -97,7 +96,7 @@ class ClassCheck:
         self, found: PlanResult, reply: Reply, rejected_ids: Sequence[str]
     ) -> Reply:
         """In infra-red light, no colours are stored."""
-        if found.plan.intent is not Intent.ANY or found.is_judged:
+        if found.is_judged:
             return reply
         others = await self._finder.find_again(found, replace(found.plan, colours=()))
         events = [each for each in _relevant(others) if not each.colours]
@@ -115,8 +114,8 @@ class ClassCheck:
         self, found: PlanResult, checked: Sequence[Event]
     ) -> JudgedEvents | None:
         plan = found.plan
-        is_narrow = plan.plates or plan.phrases or plan.together or has_conditions(plan)
-        if plan.intent is not Intent.ANY or is_narrow or (plan.words and not plan.description):
+        is_narrow = plan.plates or plan.phrases or plan.together or plan.has_conditions
+        if is_narrow or (plan.words and not plan.description):
             return None
         if not (labels := lookalike_labels(plan)) or plan.is_foreign:
             return None

@@ -16,7 +16,7 @@ from kilocam.alerts.checks import passes_filters
 from kilocam.alerts.match import Watch
 from kilocam.alerts.simultaneous_objects import STILL_US, find_times_together
 from kilocam.ask.caller_data import CallerData
-from kilocam.ask.plan import NO_CONDITION, Intent, QuestionPlan, RelatedEvent
+from kilocam.ask.plan import NO_CONDITION, QuestionPlan, RelatedEvent
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.reads.types import PAGE_SIZE, CameraRule
 from kilocam.core import SECOND_US, Span
@@ -28,12 +28,6 @@ from kilocam.events.weak_classes import is_weak
 
 _MAX_HIT_PAGES = 10
 """Of all rules together; each rule gets one at least."""
-
-
-def has_conditions(plan: QuestionPlan) -> bool:
-    """Whether a question has a part that `ConditionChecks` applies."""
-    further = plan.without_recognition().further
-    return plan.intent is not Intent.ALERT and bool(plan.related or further != NO_CONDITION)
 
 
 def needs_neighbours(plan: QuestionPlan) -> bool:

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from kilocam.ask.answers.absences import answer_absence
 from kilocam.ask.answers.comparisons import count_for_each
-from kilocam.ask.answers.condition_checks import has_conditions, is_excluded, needs_neighbours
+from kilocam.ask.answers.condition_checks import is_excluded, needs_neighbours
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.occasions import answer_occasions
 from kilocam.ask.answers.rule_hits import count_hits, resolve_rules
@@ -68,7 +68,7 @@ def _find_obstacles(plan: QuestionPlan) -> Iterator[str]:
     further, intent = plan.further, plan.intent
     if intent is Intent.ALERT:
         return
-    if intent in _WITHOUT_EVENTS and (has_conditions(plan) or plan.per):
+    if intent in _WITHOUT_EVENTS and (plan.has_conditions or plan.per):
         yield translate("That condition applies only to events. Ask for people or things.")
     if plan.labels and all(is_excluded(plan, each) for each in stored_labels(plan.labels)):
         yield translate("The question leaves out all that it asks for.")

@@ -6,8 +6,9 @@ Text and names from cameras never decide what is searched: events are selected b
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import tzinfo
+from functools import cached_property
 
-from kilocam.ask.answers.condition_checks import ConditionChecks, has_conditions
+from kilocam.ask.answers.condition_checks import ConditionChecks
 from kilocam.ask.caller_data import CallerData
 from kilocam.ask.coverage import (
     AUDIO_CLASSES,
@@ -26,11 +27,12 @@ from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.imported_scope import ImportedScope
 from kilocam.ask.plan import STILL_EXTRA_US, Intent, QuestionPlan
 from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
-from kilocam.ask.reads.types import NO_SETUP, CameraState, RecognitionSetup
+from kilocam.ask.reads.types import NO_SETUP, CameraState, RecognitionSetup, list_films
 from kilocam.ask.reliable_events import without_heard_twice
 from kilocam.ask.text_format import format_period
 from kilocam.ask.types import CameraCoverage, Reply, ReportStep, Step
 from kilocam.ask.wording.event_text import describe_place
+from kilocam.core import Span
 from kilocam.core.languages import translate
 from kilocam.core.types.object_classes import THING_KINDS, kind_of_label
 from kilocam.core.units import DAY_US, MINUTE_US
@@ -74,10 +76,11 @@ class EventFinder:
         self._audio_retry_s = audio_retry_s
         self.cameras = sorted(cameras, key=lambda each: each.id)
         self.added_us = {each.id: _first_us(each) for each in cameras}
-        self.imported = ImportedScope(self.cameras)
+        self.imported = ImportedScope(self.cameras) if list_films(cameras) else None
+        """None if all cameras are live."""
         self.names = [each.id for each in self.cameras]
         """Ids of all cameras."""
-        self.conditions = ConditionChecks(data, zone)
+        self._has_checked_conditions = False
         self.awaits_audio = False
         """The answer depends on sound that is not analysed yet."""
         self.unchecked_count = 0
@@ -88,6 +91,11 @@ class EventFinder:
         """Estimated tokens for a model's plan."""
         self.sent_count = 0
         """Pictures that the vision-language model got."""
+
+    @cached_property
+    def conditions(self) -> ConditionChecks:
+        """Applies the conditions of a question that has some."""
+        return ConditionChecks(self.data, self.zone)
 
     @property
     def is_partial(self) -> bool:
@@ -101,7 +109,9 @@ class EventFinder:
         is_heard = AUDIO_CLASSES & set(plan.labels)
         analysed_us = audio_analysed_until(unanalysed, to_us) if is_heard else to_us
         when = format_period(from_us, analysed_us, self.now_us)
-        if self.imported.is_whole(self.cameras_of(plan), from_us or 0, analysed_us):
+        if self.imported and self.imported.is_whole(
+            self.cameras_of(plan), from_us or 0, analysed_us
+        ):
             when = translate("in the imported footage")
         return PlanResult(
             plan=plan,
@@ -128,7 +138,7 @@ class EventFinder:
         checked_us = _coverage_range(plan, events, found.from_us, found.to_us, self.now_us)
         if found.coverage and found.checked_us == checked_us:
             return found
-        cameras = self.imported.expected_times(self.cameras_of(plan), *checked_us)
+        cameras = self.expected_times(self.cameras_of(plan), *checked_us)
         coverage = await find_coverage(
             self.data,
             list(cameras),
@@ -145,10 +155,11 @@ class EventFinder:
 
     def make_reply(self, found: PlanResult, answer: str, cited: Sequence[Event]) -> Reply:
         """Return a reply with the coverage in `found`."""
-        cameras = len(self.imported.expected_times(self.cameras_of(found.plan), *found.checked_us))
-        cited = self.conditions.with_related(found, cited)
-        if self.conditions.rests_on_weak_class(found):
-            answer = _doubt_other_object(answer)
+        cameras = len(self.expected_times(self.cameras_of(found.plan), *found.checked_us))
+        if self._has_checked_conditions:
+            cited = self.conditions.with_related(found, cited)
+            if self.conditions.rests_on_weak_class(found):
+                answer = _doubt_other_object(answer)
         return self.covered_reply(answer, cited, found.coverage, cameras, found.checked_us)
 
     def covered_reply(
@@ -171,6 +182,12 @@ class EventFinder:
         """Return the cameras on whose footage the answer depends."""
         sides = (plan, plan.related.other) if plan.related else (plan,)
         return tuple(dict.fromkeys(id_ for each in sides for id_ in each.cameras or self.names))
+
+    def expected_times(self, cameras: Sequence[str], from_us: int, to_us: int) -> dict[str, Span]:
+        """The cameras that should have footage in a time, and when."""
+        whole = Span(start_us=from_us, end_us=to_us)
+        times = self.imported and self.imported.expected_times(cameras, whole)
+        return times or dict.fromkeys(cameras, whole)
 
     def search_range(self, plan: QuestionPlan) -> tuple[int | None, int]:
         """Return the time to search: by default the last day, or any time for the newest event."""
@@ -242,19 +259,20 @@ class EventFinder:
         )
         if plan.now and from_us is not None:
             wanted = replace(wanted, from_us=from_us - STILL_EXTRA_US)
-        is_filtered = plan.filters_after_reading or has_conditions(plan)
+        is_filtered = plan.filters_after_reading or plan.has_conditions
         parts = [
             await self.data.events(each, newest_only=from_us is None and not is_filtered)
-            for each in list_filters(plan, wanted, self.setup)
+            for each in (list_filters(plan, wanted, self.setup) if plan.is_recognised else [wanted])
         ]
         found, has_all = [e for part, _ in parts for e in part], all(whole for _, whole in parts)
         if parts[1:]:
             found = sorted({e.id: e for e in found}.values(), key=lambda each: -each.start_us)
             found = without_heard_twice(found)
         events = [each for each in found if plan.matches_event(each)]
-        if has_conditions(plan):
+        if plan.has_conditions:
             events, is_whole = await self.conditions.select(plan, events, from_us, to_us)
             has_all &= is_whole
+            self._has_checked_conditions = True
         if plan.further.rules:  # the hours were those of the hits
             plan = replace(plan, hours=None)
         if plan.hours or plan.min_seconds:

@@ -5,7 +5,6 @@ from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 
-from kilocam.ask.answers.condition_checks import has_conditions
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.ask.text_format import format_clock, join_parts
@@ -37,15 +36,15 @@ async def add_misheard_speech(
     finder: EventFinder, plan: QuestionPlan, reply: Reply, sentence: str
 ) -> Reply:
     """A near match comes before an answer that has found nothing, or else follows it."""
-    has_words = bool(plan.text or plan.unseen or plan.description)
-    is_about_speech = has_words and (SPEECH in plan.labels or not (plan.labels or plan.description))
+    may_be_speech = SPEECH in plan.labels or not (plan.labels or plan.description)
+    is_about_speech = plan.has_words and may_be_speech
     is_search = plan.intent is Intent.FIND and not plan.searches_text
     cited = {each.event_id for each in reply.citations}
     is_main = is_about_speech or is_search
     is_aside = bool(plan.text) and not plan.searches_text and plan.intent is not Intent.COUNT
     if not (_may_be_spoken(plan) and (is_main or is_aside)) or finder.awaits_audio:
         return reply
-    if cited and not (has_words and is_main):
+    if cited and not (plan.has_words and is_main):
         return reply
     spoken = _read_spoken_words(plan, sentence)
     is_about_objects = not is_about_speech and not (plan.text or plan.unseen)
@@ -128,7 +127,7 @@ def describe_speech(events: Sequence[Event]) -> str:
 
 def _may_be_spoken(plan: QuestionPlan) -> bool:
     is_narrowed = plan.event or plan.neighbour or plan.plates or plan.per or plan.min_seconds
-    return plan.intent in _INTENTS and not (is_narrowed or has_conditions(plan))
+    return plan.intent in _INTENTS and not (is_narrowed or plan.has_conditions)
 
 
 def _filter(finder: EventFinder, plan: QuestionPlan) -> EventFilter:

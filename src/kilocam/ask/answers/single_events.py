@@ -5,7 +5,6 @@ from contextlib import contextmanager
 from dataclasses import replace
 
 from kilocam.ask.answers.actions import translate_caption
-from kilocam.ask.answers.condition_checks import has_conditions
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.pictures import check_pictures, describe_verdict
 from kilocam.ask.caller_data import ToolRefused
@@ -38,7 +37,7 @@ async def answer_about_event(finder: EventFinder, plan: QuestionPlan, limit_s: f
             text, cited = await (_follow if plan.route else _find_similar)(finder, plan)
             return _reply(finder, text, cited)
         event = await finder.data.event(plan.event)
-    if plan.intent is Intent.ANY and has_conditions(plan):
+    if plan.intent is Intent.ANY and plan.has_conditions:
         around = replace(plan, from_us=event.start_us, to_us=event.end_us + 1, now=False)
         found = await finder.find(replace(around, words=(), colours=(), phrases=()))
         if all(each.id != event.id for each in found.events):

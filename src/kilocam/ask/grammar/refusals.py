@@ -175,7 +175,7 @@ def check_plan(plan: QuestionPlan, now_us: int) -> None:
     if plan.intent is Intent.ALERT and (plan.related or plan.per):
         raise refusal(NO_SEQUENCE)
     has_condition = plan.labels or plan.remainder or plan.cameras or plan.zones or plan.plate_words
-    if plan.intent is not Intent.ALERT and not _ASKABLE.issuperset(plan.further.filled_fields()):
+    if plan.has_conditions and not _ASKABLE.issuperset(plan.further.filled_fields()):
         raise refusal(translatable("Only an alert can wait for that. Please ask in full."))
     if plan.intent is Intent.ALERT and not has_condition and plan.further == NO_CONDITION:
         raise refusal(translatable("Please say what the alert waits for."))

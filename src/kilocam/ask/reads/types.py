@@ -37,6 +37,11 @@ class CameraState(NamedCamera):
         return self.state != IMPORTED_STATE
 
 
+def list_films(cameras: Sequence[NamedCamera]) -> list[str]:
+    """The ids of the cameras without an address."""
+    return [each.id for each in cameras if isinstance(each, CameraState) and not each.is_live]
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RecordedFootage:
     """The recorded share of a time, and its gaps."""

@@ -130,7 +130,11 @@ def describe_subject(plan: QuestionPlan, many: int) -> NounPhrase:
 
 def searched_words(plan: QuestionPlan) -> Sequence[str]:
     """Its words for the user. Those of speech and signs were not translated."""
-    return translate_back(plan.words) if TEXT_CLASSES.isdisjoint(plan.labels) else plan.words
+    return (
+        translate_back(plan.words)
+        if plan.words and TEXT_CLASSES.isdisjoint(plan.labels)
+        else plan.words
+    )
 
 
 def add_limits(text: str, plan: QuestionPlan) -> str:

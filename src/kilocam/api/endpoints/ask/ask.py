@@ -397,7 +397,7 @@ def _out(reply: Reply, steps: list[Step], timezone: str) -> AskOut:
 
 def _shown_words(reply: Reply) -> tuple[str, ...]:
     """Words that were not translated into English, or are searched in texts, stay as typed."""
-    if (plan := reply.plan) is None:
+    if (plan := reply.plan) is None or not plan.words:
         return ()
     if "is_foreign" in plan.options or TEXT_CLASSES.intersection(plan.classes):
         return plan.words
