@@ -20,6 +20,7 @@ from kilocam.core.clock import SHIFT_VARIABLE, set_clock_shift
 from kilocam.core.compiled import COMPILED_VARIABLE
 from kilocam.core.data_dir import data_dir_error
 from kilocam.core.files import write_atomic
+from kilocam.core.machine.open_file_limit import raise_file_limit
 from kilocam.core.settings import Settings
 from kilocam.fleet import (
     InvalidField,
@@ -36,7 +37,6 @@ from kilocam.run.installation.onvif_demand import OnvifDemand
 from kilocam.run.supervisor.child_spec import ChildScaling, ChildSpec, ChildTimeouts, RoleChild
 from kilocam.run.supervisor.logging_setup import output_line, set_up_logging
 from kilocam.run.supervisor.memory_watch import MemoryWatch
-from kilocam.run.supervisor.open_file_limit import raise_file_limit
 from kilocam.run.supervisor.status import DataLock
 from kilocam.run.supervisor.supervisor import Supervisor
 

@@ -20,6 +20,7 @@ import httpx2
 from kilocam.alerts.outputs.errors import OutputRefused, OutputUnavailable, RemoteDiskFull
 from kilocam.alerts.outputs.webhook import ANSWER_S, CONNECT_S, PERMANENT_STATUSES
 from kilocam.core import Clock, parse_retry_after
+from kilocam.core.background import wait_for_event
 from kilocam.core.settings import EdgeSettings
 from kilocam.sites.bandwidth import MIN_PART_BYTES, PART_S, BandwidthLimiter
 from kilocam.sites.central_route import CentralRoute
@@ -92,9 +93,7 @@ class CentralClient:
         if self._reached.is_set():
             await asyncio.sleep(seconds)
             return
-        with suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
-                await self._reached.wait()
+        await wait_for_event(self._reached, seconds)
 
     async def post(self, path: str, content: Mapping[str, object]) -> Any:
         """Send JSON with priority over footage; returns the answer. `Any`: JSON.

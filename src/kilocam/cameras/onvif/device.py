@@ -182,17 +182,6 @@ class OnvifDevice:
             serial_number=read_text(response, "SerialNumber"),
         )
 
-    async def call(self, service: str, operation: str, /, **arguments: object) -> Any:
-        """Call an operation of the library's WSDL files; arguments and result are those of zeep."""
-        from kilocam.cameras.onvif import soap
-
-        response = await self.call_xml(service, operation, arguments)
-        await soap.load_service(service)
-        try:
-            return soap.decode_response(service, operation, response)
-        except OnvifAnswerError as error:
-            raise OnvifAnswerError(f"{self}: {operation}: {error}; update its firmware") from error
-
     async def call_xml(
         self,
         service: str,

@@ -139,15 +139,3 @@ def _parse(content: bytes, *, recover: bool) -> Any:
         return None
     # lxml overlooks an undeclared prefix if a warning follows it.
     return root if recover or not parser.error_log else None
-
-
-def decode_response(service: str, operation: str, response: Any) -> Any:
-    """The response from `parse_body` as zeep's objects.
-
-    Raises:
-        OnvifAnswerError: it does not fit the WSDL file.
-    """
-    try:
-        return _bindings[service].get(operation).process_reply(response.getroottree().getroot())
-    except Exception as error:  # zeep raises all kinds of errors for unexpected XML
-        raise OnvifAnswerError("the answer does not follow the standard") from error

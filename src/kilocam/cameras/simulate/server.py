@@ -3,7 +3,6 @@
 import asyncio
 import contextlib
 import random
-import resource
 import socket
 import ssl
 import sys
@@ -25,6 +24,7 @@ from kilocam.cameras.simulate.timer_wheel import TimerWheel
 from kilocam.cameras.simulate.transports import SimulatedTransports
 from kilocam.cameras.simulate.udp_sender import ServerPorts
 from kilocam.core.files import write_atomic
+from kilocam.core.machine.open_file_limit import raise_file_limit
 from kilocam.media.rtsp import Credentials
 
 BACKLOG = 256 * 1024
@@ -264,10 +264,3 @@ async def _finish_in_thread(write: Callable[[], None]) -> None:
         await asyncio.shield(writing)
     finally:
         await writing
-
-
-def raise_file_limit() -> None:
-    """Raise the limit of open files to the maximum, because each client needs one."""
-    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    if soft != hard:
-        resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))

@@ -19,9 +19,9 @@ from kilocam.cameras.simulate.packetiser import as_latm
 from kilocam.cameras.simulate.run import fleet_from_files, read_credentials
 from kilocam.cameras.simulate.transports import TRANSPORT_NAMES, SimulatedTransports, SrtpMode
 from kilocam.cli.options import default_option
+from kilocam.core.machine.open_file_limit import raise_file_limit
 from kilocam.media.codecs import PatternSpec, open_media
 from kilocam.media.codecs.file_transcoder import ENCODINGS
-from kilocam.run.supervisor.open_file_limit import raise_file_limit
 
 _SHARE = click.FloatRange(0, 1, max_open=True)
 

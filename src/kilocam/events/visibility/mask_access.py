@@ -5,11 +5,11 @@ import json
 import logging
 import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping
-from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
 from kilocam.core import CameraKey, KilocamError, redact_url_paths
+from kilocam.core.background import wait_for_event
 from kilocam.core.failures import task_failure
 from kilocam.core.files import write_atomic
 from kilocam.core.types.camera_rules import REDACT_ALL, Redactions
@@ -98,9 +98,7 @@ class MaskAccess:
                     await self._write_file()
             except KilocamError as error:
                 _log.info("masks cannot be read now, the cached ones still apply: %s", error)
-            with suppress(TimeoutError):
-                async with asyncio.timeout(_READ_ALL_S):
-                    await self._is_outdated.wait()
+            await wait_for_event(self._is_outdated, _READ_ALL_S)
 
     async def reload_all(self) -> None:
         """Let `run` read all masks now."""

@@ -4,6 +4,7 @@ import random
 from contextlib import suppress
 
 import pytest
+from tests.fakes.zeep_calls import call_with_zeep
 
 from kilocam.cameras.ingest.http_client import HttpAnswer
 from kilocam.cameras.onvif import OnvifDevice, OnvifError, choose_streams, read_profiles
@@ -32,7 +33,7 @@ PIECES = [
 async def dialogue(url: str) -> None:
     device = OnvifDevice(url, "admin", "secret")
     await device.open()
-    await device.call("devicemgmt", "GetDeviceInformation")
+    await call_with_zeep(device, "devicemgmt", "GetDeviceInformation")
     profiles = await read_profiles(device)
     choose_streams(profiles)
     find_other_sources(profiles, "rtsp://camera/a")

@@ -10,6 +10,7 @@ import sys
 import pytest
 from tests.fakes.listening import listening
 from tests.fakes.onvif_schema import check_answers
+from tests.fakes.zeep_calls import call_with_zeep
 
 from kilocam.cameras.ingest import CertificatePins
 from kilocam.cameras.onvif import (
@@ -75,7 +76,9 @@ async def test_login_works_with_a_wrong_clock(authentication):
         assert device.clock_offset_s == pytest.approx(-86400, abs=60)
         assert device.features == {"media", "media2", "events"}
         camera.clock_offset_s = 3600
-        assert (await device.call("devicemgmt", "GetDeviceInformation")).Manufacturer == "Kilocam"
+        assert (
+            await call_with_zeep(device, "devicemgmt", "GetDeviceInformation")
+        ).Manufacturer == "Kilocam"
         check_answers(camera)
 
 
@@ -101,7 +104,7 @@ async def test_profiles_give_main_and_sub_stream_on_the_configured_host(is_old):
         async with connect_device(camera.url, "admin", "p@ß:/") as device:
             main, sub = choose_streams(await read_profiles(device))
             with pytest.raises(OnvifUnsupportedError):
-                await device.call("ptz", "GetNodes")
+                await call_with_zeep(device, "ptz", "GetNodes")
     assert (main.url, sub.url) == ("rtsp://127.0.0.1/a", "rtsp://127.0.0.1:8554/b?x=1&y=2")
     assert (main.width, main.encoding) == (1920, "H264" if is_old else "H265")
     assert (main.has_audio, main.has_ptz, main.has_audio_output) == (True, True, True)

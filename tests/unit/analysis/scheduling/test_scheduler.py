@@ -10,9 +10,9 @@ from tests.fakes.scheduler_invariants import check_invariants
 from kilocam.analysis.scheduling.activity_threshold import MAX_LEVEL, MIN_LEVEL
 from kilocam.analysis.scheduling.backlog import MIN_BACKLOG
 from kilocam.analysis.scheduling.options import SchedulerOptions
-from kilocam.analysis.scheduling.queue_shares import QueueShares
 from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import ActivityBaseline, ScheduledWindow, WindowQueue
+from kilocam.analysis.scheduling.window_dispatcher import QueueShares
 from kilocam.core import CameraKey, GopRef
 from kilocam.core.bus import StreamPosition
 from kilocam.events.kinds.analysis_results import SkipReason

@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from typing import NamedTuple, Self
 
 import numpy as np
-from numpy.typing import NDArray
 
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.units import DAY_US, HOUR_US
@@ -23,7 +22,7 @@ from kilocam.events.search.similarity import (
 )
 from kilocam.events.transactions import event_transaction, use_custom_plans
 from kilocam.events.types import Event, EventFilter
-from kilocam.events.visual_search.embeddings.camera_means import CameraSample
+from kilocam.events.visual_search.embeddings.camera_means import CameraSample, Floats
 
 _SQL = load_event_queries("kilocam.events.visual_search.embeddings")
 _EVENT_SQL = load_event_queries()
@@ -34,8 +33,6 @@ mostly made in the same light."""
 _MEAN_RANGE_US = MAX_RANGE_US // 2 - DAY_US
 _HEADER_BYTES = 4
 """`halfvec_send` writes the length and an unused number, then 16-bit floats, all big-endian."""
-
-Floats = NDArray[np.float32]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
