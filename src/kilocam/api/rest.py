@@ -88,7 +88,7 @@ class RestRoutes(RouteSet):
             if key is not None:
                 file = await _body_reader(request)() if endpoint.accepts else b""
                 caller = with_key(caller, key, endpoint.name, taken, file)
-            if endpoint.begin and (endpoint.call is endpoint.begin or prefers_async(prefer)):
+            if endpoint.begin and (endpoint.gives is OperationStatus or prefers_async(prefer)):
                 begun = await endpoint.begin(caller, taken)
                 endpoint.audit(caller, taken, getattr(begun, "title", ""))
                 return accepted_response(request, begun)

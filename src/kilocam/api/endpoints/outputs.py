@@ -20,7 +20,7 @@ from kilocam.alerts.outputs.output_editor import (
     stream_out,
 )
 from kilocam.alerts.outputs.resend import RESEND_KIND
-from kilocam.api.catalogue import Catalogue, Endpoint, EndpointSet, endpoint
+from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.core import KilocamError, format_time
 from kilocam.core.operations import NewOperation
 from kilocam.core.types.api_model import ApiModel, Nothing
@@ -65,67 +65,53 @@ class ListLetters(OneOutput):
     limit: Annotated[int, Field(ge=1, le=500)] = 100
 
 
-class OutputStateEndpoints:
+class OutputStateEndpoints(EndpointSet):
     """The endpoints on outputs."""
 
     def __init__(self, statuses: OutputStatusReader, long: LongCalls) -> None:
-        self._resend = long.starter(self._prepare_resend)
+        self._begin = long.starter(self._prepare_resend)
         self._statuses = statuses
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the endpoints to the catalogue."""
-        catalogue.add(
-            Endpoint(
-                name="list_streams",
-                summary="List outputs with their state.",
-                method="GET",
-                path="/v1/streams",
-                needs=Role.ADMIN,
-                takes=Nothing,
-                gives=StreamList,
-                call=self.list,
-            )
-        )
-        catalogue.add(
-            Endpoint(
-                name="list_letters",
-                summary="List events that the receiver of an output refused, newest first.",
-                method="GET",
-                path="/v1/streams/{name}/letters",
-                needs=Role.ADMIN,
-                takes=ListLetters,
-                gives=LetterList,
-                call=self.letters,
-            )
-        )
-        catalogue.add(
-            Endpoint(
-                name="resend_dead_letters",
-                summary="Send the refused events of an output again.",
-                method="POST",
-                path="/v1/streams/{name}/letters/resend",
-                needs=Role.ADMIN,
-                status=202,
-                takes=OneOutput,
-                gives=OperationStatus,
-                call=self._resend,
-                begin=self._resend,
-            )
-        )
-
-    async def _prepare_resend(self, caller: Caller, given: OneOutput) -> NewOperation:
-        cursor = await self._statuses.find_cursor(caller.tenant, given.name)
-        return NewOperation(RESEND_KIND, {"cursor": cursor}, given.name, max_failures=20)
-
+    @endpoint(
+        name="list_streams",
+        summary="List outputs with their state.",
+        method="GET",
+        path="/v1/streams",
+        needs=Role.ADMIN,
+    )
     async def list(self, caller: Caller, _given: Nothing) -> StreamList:
         """The outputs of the tenant."""
         found = await self._statuses.statuses(caller.tenant)
         return StreamList(items=[stream_out(each) for each in found])
 
+    @endpoint(
+        name="list_letters",
+        summary="List events that the receiver of an output refused, newest first.",
+        method="GET",
+        path="/v1/streams/{name}/letters",
+        needs=Role.ADMIN,
+    )
     async def letters(self, caller: Caller, given: ListLetters) -> LetterList:
         """The dead letters of an output."""
         found = await self._statuses.dead_letters(caller.tenant, given.name, given.limit)
         return LetterList(items=[_letter(each) for each in found])
+
+    @endpoint(
+        name="resend_dead_letters",
+        summary="Send the refused events of an output again.",
+        method="POST",
+        path="/v1/streams/{name}/letters/resend",
+        needs=Role.ADMIN,
+        status=202,
+        begin=lambda self: self._begin,
+    )
+    async def resend(self, caller: Caller, given: OneOutput) -> OperationStatus:
+        """Begin the operation."""
+        return await self._begin(caller, given)
+
+    async def _prepare_resend(self, caller: Caller, given: OneOutput) -> NewOperation:
+        cursor = await self._statuses.find_cursor(caller.tenant, given.name)
+        return NewOperation(RESEND_KIND, {"cursor": cursor}, given.name, max_failures=20)
 
 
 @dataclass(eq=False, repr=False)

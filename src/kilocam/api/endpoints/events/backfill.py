@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Catalogue, Endpoint, EndpointSet, endpoint
+from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.events.rules import check_classes
 from kilocam.api.long_requests import IdempotencyKey
 from kilocam.core import DAY_US, SITE_SCHEME, format_time, now_us, url_scheme
@@ -177,29 +177,25 @@ class BackfillEndpoints(EndpointSet):
         )
 
 
-class AnalyseWindowEndpoints:
+class AnalyseWindowEndpoints(EndpointSet):
     """The endpoint that analyses skipped windows."""
 
     def __init__(self, long: LongCalls, fleet: Fleet) -> None:
         self._begin = long.starter(self._prepare)
         self._fleet = fleet
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add the endpoint to the catalogue."""
-        catalogue.add(
-            Endpoint(
-                name="analyse_windows",
-                summary="Analyse stored footage that was skipped under overload or in an outage.",
-                method="POST",
-                path="/v1/analysis/skipped",
-                needs=Role.OPERATOR,
-                status=202,
-                takes=AnalyseWindows,
-                gives=OperationStatus,
-                call=self._begin,
-                begin=self._begin,
-            )
-        )
+    @endpoint(
+        name="analyse_windows",
+        summary="Analyse stored footage that was skipped under overload or in an outage.",
+        method="POST",
+        path="/v1/analysis/skipped",
+        needs=Role.OPERATOR,
+        status=202,
+        begin=lambda self: self._begin,
+    )
+    async def analyse(self, caller: Caller, given: AnalyseWindows) -> OperationStatus:
+        """Begin the operation."""
+        return await self._begin(caller, given)
 
     async def _prepare(self, caller: Caller, given: AnalyseWindows) -> NewOperation:
         check_time_order(given.start, given.end)

@@ -18,9 +18,9 @@ from kilocam.cameras.importing.errors import (
 from kilocam.cameras.importing.operations.import_footage import (
     MAX_IMPORT_FILES,
     FootageImport,
-    FootageImporter,
     ImportFootage,
     UploadId,
+    UploadImporter,
 )
 from kilocam.cameras.importing.operations.upload_video import (
     MAX_UPLOAD_BYTES,
@@ -130,7 +130,7 @@ class UploadEndpoints(EndpointSet):
 class ImportEndpoints(EndpointSet):
     """The endpoint that imports uploads."""
 
-    importer: FootageImporter
+    importer: UploadImporter
 
     @endpoint(
         name="import_footage",

@@ -1,12 +1,11 @@
 """The uplink: the endpoints that the token of a site allows."""
 
-from functools import partial
 from typing import Annotated
 from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.api.catalogue import Body, Catalogue, Endpoint, EndpointSet, endpoint
+from kilocam.api.catalogue import Body, EndpointSet, endpoint
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Role
 from kilocam.fleet.access import Caller
@@ -40,65 +39,88 @@ class SiteEndpoints(EndpointSet):
     def __init__(self, receiver: SiteReceiver) -> None:
         self._receiver = receiver
 
-    def register(self, catalogue: Catalogue) -> None:
-        """Add an endpoint for each message, and that for footage."""
-        post = partial(Endpoint, method="POST", needs=Role.SITE)
-        message = partial(post, gives=Nothing, status=204)
-        for each in (
-            post(
-                name="report_site",
-                summary="For sites: report the state of the cameras and get orders.",
-                path="/v1/site/report",
-                takes=messages.SiteReport,
-                call=self._receiver.report,
-                gives=messages.SiteAnswer,
-            ),
-            message(
-                name="tell_events",
-                summary="For sites: send events; sending them again changes nothing.",
-                path="/v1/site/events",
-                takes=messages.SiteEvents,
-                call=self._receiver.events,
-            ),
-            message(
-                name="tell_tagged_events",
-                summary="For sites: send events with all their attributes.",
-                path="/v1/site/tagged-events",
-                takes=messages.TaggedSiteEvents,
-                call=self._receiver.events,
-            ),
-            message(
-                name="tell_hours",
-                summary="For sites: send the counts of analysed windows.",
-                path="/v1/site/hours",
-                takes=messages.SiteHours,
-                call=self._receiver.hours,
-            ),
-            message(
-                name="tell_states",
-                summary="For sites: send the state boxes with their present states.",
-                path="/v1/site/states",
-                takes=messages.SiteStates,
-                call=self._receiver.states,
-            ),
-            message(
-                name="tell_imports",
-                summary="For sites: send imported times with their events, which notify nobody.",
-                path="/v1/site/imports",
-                takes=messages.SiteImports,
-                call=self._receiver.imports,
-            ),
-            message(
-                name="tell_read_events",
-                summary="For sites: send events with the places at which plates and faces were "
-                "read.",
-                path="/v1/site/read-events",
-                takes=messages.ReadSiteEvents,
-                call=self._receiver.read_events,
-            ),
-        ):
-            catalogue.add(each)
-        super().register(catalogue)
+    @endpoint(
+        name="report_site",
+        summary="For sites: report the state of the cameras and get orders.",
+        path="/v1/site/report",
+        method="POST",
+        needs=Role.SITE,
+    )
+    async def report(self, caller: Caller, given: messages.SiteReport) -> messages.SiteAnswer:
+        """The answer has the open requests."""
+        return await self._receiver.report(caller, given)
+
+    @endpoint(
+        name="tell_events",
+        summary="For sites: send events; sending them again changes nothing.",
+        path="/v1/site/events",
+        method="POST",
+        needs=Role.SITE,
+        status=204,
+    )
+    async def tell_events(self, caller: Caller, given: messages.SiteEvents) -> Nothing:
+        """Store events."""
+        return await self._receiver.events(caller, given)
+
+    @endpoint(
+        name="tell_tagged_events",
+        summary="For sites: send events with all their attributes.",
+        path="/v1/site/tagged-events",
+        method="POST",
+        needs=Role.SITE,
+        status=204,
+    )
+    async def tell_tagged_events(self, caller: Caller, given: messages.TaggedSiteEvents) -> Nothing:
+        """Store them with their attributes."""
+        return await self._receiver.events(caller, given)
+
+    @endpoint(
+        name="tell_hours",
+        summary="For sites: send the counts of analysed windows.",
+        path="/v1/site/hours",
+        method="POST",
+        needs=Role.SITE,
+        status=204,
+    )
+    async def tell_hours(self, caller: Caller, given: messages.SiteHours) -> Nothing:
+        """Store the counts."""
+        return await self._receiver.hours(caller, given)
+
+    @endpoint(
+        name="tell_states",
+        summary="For sites: send the state boxes with their present states.",
+        path="/v1/site/states",
+        method="POST",
+        needs=Role.SITE,
+        status=204,
+    )
+    async def tell_states(self, caller: Caller, given: messages.SiteStates) -> Nothing:
+        """Store the states."""
+        return await self._receiver.states(caller, given)
+
+    @endpoint(
+        name="tell_imports",
+        summary="For sites: send imported times with their events, which notify nobody.",
+        path="/v1/site/imports",
+        method="POST",
+        needs=Role.SITE,
+        status=204,
+    )
+    async def tell_imports(self, caller: Caller, given: messages.SiteImports) -> Nothing:
+        """Store imported times."""
+        return await self._receiver.imports(caller, given)
+
+    @endpoint(
+        name="tell_read_events",
+        summary="For sites: send events with the places at which plates and faces were read.",
+        path="/v1/site/read-events",
+        method="POST",
+        needs=Role.SITE,
+        status=204,
+    )
+    async def tell_read_events(self, caller: Caller, given: messages.ReadSiteEvents) -> Nothing:
+        """Store events with their places."""
+        return await self._receiver.read_events(caller, given)
 
     @endpoint(
         name="bring_footage",

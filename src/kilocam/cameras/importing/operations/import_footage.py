@@ -99,7 +99,7 @@ class ImportSteps:
 
 
 @dataclass(frozen=True, slots=True)
-class FootageImporter(ImportSteps):
+class UploadImporter(ImportSteps):
     """The kind `import_footage`."""
 
     def __post_init__(self) -> None:

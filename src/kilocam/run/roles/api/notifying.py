@@ -33,6 +33,7 @@ from kilocam.analysis.models.manifest import (
 )
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
+from kilocam.api.catalogue import EndpointSet
 from kilocam.api.endpoints.alerts.inbox import InboxEndpoints
 from kilocam.api.endpoints.alerts.notification_rules import (
     ConditionChoiceEndpoints,
@@ -63,9 +64,6 @@ from kilocam.fleet import (
 from kilocam.fleet.access import Caller
 from kilocam.fleet.tenant_choices import load_time_zone
 from kilocam.run.installation.installation import Installation
-from kilocam.run.roles.api.endpoint_groups import (
-    EndpointGroup,
-)
 from kilocam.run.roles.api.stores import ApiStores
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.alerts.absence_evidence import RegionEvidence
@@ -88,7 +86,7 @@ class Notifying:
     rules: RuleEditor
     searches: SearchEditor
     health: CameraHealthMonitor
-    endpoints: Sequence[EndpointGroup]
+    endpoints: Sequence[EndpointSet]
 
 
 def build_notifying(
@@ -141,7 +139,7 @@ def build_notifying(
         count_messages=RulePreviews(service, regions).count,
         find_outdated=conditions.find_outdated,
     )
-    endpoints: Sequence[EndpointGroup] = (
+    endpoints: Sequence[EndpointSet] = (
         NotificationRuleEndpoints(rules),
         InboxEndpoints(service.sender, region_events),
         ConditionChoiceEndpoints(stores.cameras),

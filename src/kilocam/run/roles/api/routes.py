@@ -1,0 +1,81 @@
+"""Wires the routes that are no endpoints: streams, sign-in and share links."""
+
+from kilocam.api import make_app
+from kilocam.api.app import PROBLEMS, WebApp
+from kilocam.api.endpoints.cases.cases import CaseEndpoints
+from kilocam.api.endpoints.system.api_servers import ApiServerEndpoints
+from kilocam.api.problems import ProblemTranslator
+from kilocam.api.request_tracing import TracingMiddleware
+from kilocam.api.routes.alert_stream import AlertStreamRoute
+from kilocam.api.routes.event_hook import EventHookRoutes
+from kilocam.api.routes.event_stream import EventStreamRoutes
+from kilocam.api.routes.operation_socket import OperationSocket
+from kilocam.api.routes.region_route import RegionCallRoute
+from kilocam.api.routes.share_links import ShareLinkRoutes
+from kilocam.api.routes.site_media import SiteSegments
+from kilocam.api.routes.talk_websocket import TalkWebSocket
+from kilocam.api.routes.tunnel_route import TunnelRoute
+from kilocam.api.routes.user_sign_in import UserSignInRoutes
+from kilocam.cameras.onvif.controls import CameraControls
+from kilocam.fleet import AddressCipher
+from kilocam.fleet.access.rate_limit import GuessLimit
+from kilocam.fleet.accounts import Credentials, OidcClient, Passkeys
+from kilocam.fleet.event_addresses import EventAddressStore
+from kilocam.run.roles.api.stores import media_url_keys
+from kilocam.run.roles.api.wiring import ApiWiring
+from kilocam.sites.forwarding.site_calls import SiteCalls
+
+
+def bind_routes(
+    wiring: ApiWiring,
+    sign_in: UserSignInRoutes,
+    cases: CaseEndpoints,
+    controls: CameraControls,
+    servers: ApiServerEndpoints,
+) -> WebApp:
+    """The application for a complete catalogue; its streams reach sites, too."""
+    stores, services, keys = wiring.stores, wiring.services, wiring.installation.keyring
+    identity, errors, peers = services.identity, ProblemTranslator(PROBLEMS), services.peers
+    cameras, regions, site_calls = stores.cameras, stores.regions, SiteCalls(stores.site_links)
+    addresses = EventAddressStore(stores.fleet.documents)
+    others = (
+        SiteSegments(site_calls, cameras, media_url_keys(keys), services.media_links),
+        EventStreamRoutes(
+            stores.feed, cameras, identity, errors, regions=regions, narrow=services.narrow
+        ),
+        AlertStreamRoute(stores.searches, cameras, stores.feed, identity, regions),
+        TalkWebSocket(controls, identity, errors, peers, site_calls),
+        EventHookRoutes(addresses, services.catalogue, identity, services.limit, peers),
+        RegionCallRoute(regions, identity, errors),
+        OperationSocket(services.catalogue, identity, errors),
+        TunnelRoute(stores.site_links, identity, servers.process_count),
+        sign_in,
+        ShareLinkRoutes(
+            cases=cases.cases,
+            sessions=stores.sessions,
+            identity=identity,
+            guesses=sign_in.guesses,
+            zone_of=stores.users.zone,
+            exporter=cases.exporter,
+        ),
+    )
+    app = make_app(services, others)
+    if wiring.installation.settings.tracing.endpoint:
+        app.add_middleware(TracingMiddleware)
+    return app
+
+
+def user_sign_in(wiring: ApiWiring) -> UserSignInRoutes:
+    """Its credentials and its limit of guesses also serve the endpoints on accounts."""
+    installation = wiring.installation
+    users, sessions, oidc = wiring.stores.users, wiring.stores.sessions, installation.settings.oidc
+    return UserSignInRoutes(
+        users=users,
+        credentials=Credentials(users, sessions, AddressCipher(installation.keyring)),
+        passkeys=Passkeys(users, sessions),
+        oidc=OidcClient(oidc, users, sessions) if oidc.issuer else None,
+        sessions=sessions,
+        identity=wiring.services.identity,
+        guesses=GuessLimit(peers=wiring.server.peers),
+        public_url=installation.settings.http.public_url,
+    )
