@@ -252,20 +252,6 @@ class ClientOperations:
     def remove_user(self, *, id: str) -> None:
         """Remove a user with private layouts, rules and links."""
 
-    @operation("POST", "/v1/alerts")
-    def create_alert(
-        self, *, timezone: str = ..., name: str, plan: Plan, user: str = ...
-    ) -> CreatedAlert:
-        """Confirm an alert that ask has proposed, and be notified."""
-
-    @operation("GET", "/v1/alerts")
-    def list_alerts(self, *, after: int | None = ..., limit: int = ...) -> AlertList:
-        """List the alerts of saved searches."""
-
-    @operation("GET", "/v1/conditions/choices")
-    def list_condition_choices(self) -> ConditionChoicesOut:
-        """List the sounds and names that an alert can have."""
-
     @operation("GET", "/v1/notifications")
     def list_notifications(self, *, cursor: str | None = ..., limit: int = ...) -> NotificationList:
         """List your notifications."""
@@ -301,6 +287,10 @@ class ClientOperations:
     @operation("DELETE", "/v1/muted-cameras/{id}")
     def unmute_camera(self, *, id: str) -> None:
         """Switch a camera's notifications on again."""
+
+    @operation("GET", "/v1/conditions/choices")
+    def list_condition_choices(self) -> ConditionChoicesOut:
+        """List the sounds and names that an alert can have."""
 
     @operation("GET", "/v1/notification-rules")
     def list_notification_rules(self) -> NotificationRuleList:
@@ -389,6 +379,16 @@ class ClientOperations:
     @operation("DELETE", "/v1/searches/{name}")
     def remove_search(self, *, name: str) -> None:
         """Remove a saved search and its alerts."""
+
+    @operation("GET", "/v1/alerts")
+    def list_alerts(self, *, after: int | None = ..., limit: int = ...) -> AlertList:
+        """List the alerts of saved searches."""
+
+    @operation("POST", "/v1/alerts")
+    def create_alert(
+        self, *, timezone: str = ..., name: str, plan: Plan, user: str = ...
+    ) -> CreatedAlert:
+        """Confirm an alert that ask has proposed, and be notified."""
 
     @operation("POST", "/v1/ask")
     def ask(

@@ -107,236 +107,6 @@ class InvitationOut(TypedDict):
     link: str
 
 
-class ActiveHours(TypedDict):
-    start: NotRequired[str]
-    end: NotRequired[str]
-    days: NotRequired[list[int]]
-
-
-class WeeklyRange(TypedDict):
-    start: NotRequired[str]
-    end: NotRequired[str]
-    days: NotRequired[list[int]]
-
-
-class Location(TypedDict):
-    latitude: float
-    longitude: float
-
-
-class WeeklySchedule(TypedDict):
-    ranges: list[WeeklyRange]
-    location: NotRequired[Location | None]
-
-
-PlanPart = TypedDict(
-    "PlanPart",
-    {
-        "classes": NotRequired[list[str]],
-        "cameras": NotRequired[list[str]],
-        "groups": NotRequired[list[str]],
-        "from": NotRequired[str | None],
-        "to": NotRequired[str | None],
-    },
-)
-
-
-class Absence(TypedDict):
-    by: NotRequired[str | None]
-    since: NotRequired[str]
-    for_s: NotRequired[int | None]
-
-
-class Condition(TypedDict):
-    cameras: NotRequired[list[str]]
-    groups: NotRequired[list[str]]
-    zones: NotRequired[list[str]]
-    classes: NotRequired[list[str]]
-    any_event: NotRequired[bool]
-    excluded_classes: NotRequired[list[str]]
-    with_classes: NotRequired[list[str]]
-    min_count: NotRequired[int]
-    colours: NotRequired[list[str]]
-    words: NotRequired[list[str]]
-    phrases: NotRequired[list[str]]
-    plate: NotRequired[str]
-    plates: NotRequired[Literal["", "listed", "unlisted"]]
-    plate_lists: NotRequired[list[str]]
-    sounds: NotRequired[list[str]]
-    state_box: NotRequired[str]
-    states: NotRequired[list[str]]
-    faces: NotRequired[list[str]]
-    names: NotRequired[list[str]]
-    hours: NotRequired[ActiveHours]
-    schedule: NotRequired[WeeklySchedule | None]
-    timezone: NotRequired[str]
-    min_seconds: NotRequired[int]
-    description: NotRequired[str]
-    rules: NotRequired[list[str]]
-    direction: NotRequired[Literal["", "left_to_right", "right_to_left"]]
-    absence: NotRequired[Absence | None]
-    problems: NotRequired[list[str]]
-
-
-class RelatedPart(TypedDict):
-    order: Literal["after", "before"]
-    within_s: NotRequired[int]
-    classes: list[str]
-    cameras: NotRequired[list[str]]
-    zones: NotRequired[list[str]]
-    colours: NotRequired[list[str]]
-
-
-Plan = TypedDict(
-    "Plan",
-    {
-        "classes": NotRequired[list[str]],
-        "cameras": NotRequired[list[str]],
-        "groups": NotRequired[list[str]],
-        "from": NotRequired[str | None],
-        "to": NotRequired[str | None],
-        "intent": Literal[
-            "count",
-            "most at once",
-            "find",
-            "any",
-            "first",
-            "last",
-            "when",
-            "how long",
-            "which camera",
-            "colour",
-            "quote",
-            "summary",
-            "coverage",
-            "cameras",
-            "event",
-            "similar",
-            "alert",
-            "busiest",
-            "compare",
-            "look now",
-        ],
-        "words": NotRequired[list[str]],
-        "zones": NotRequired[list[str]],
-        "hours": NotRequired[ActiveHours | None],
-        "schedule": NotRequired[WeeklySchedule | None],
-        "min_seconds": NotRequired[int],
-        "versus": NotRequired[PlanPart | None],
-        "unit": NotRequired[Literal["hour", "day", "camera"]],
-        "route": NotRequired[Literal["", "after", "before"]],
-        "plates": NotRequired[str],
-        "options": NotRequired[
-            list[
-                Literal[
-                    "now",
-                    "present",
-                    "newest",
-                    "newest_first",
-                    "one",
-                    "fewest",
-                    "away",
-                    "unusual",
-                    "asks_who",
-                    "is_name",
-                    "is_foreign",
-                ]
-            ]
-        ],
-        "event": NotRequired[str | None],
-        "cited": NotRequired[str | None],
-        "further": NotRequired[Condition | None],
-        "per": NotRequired[Literal["", "hour", "day", "camera"]],
-        "related": NotRequired[RelatedPart | None],
-        "ever": NotRequired[bool],
-        "action": NotRequired[bool],
-        "changes": NotRequired[bool],
-        "language": NotRequired[str],
-    },
-)
-
-
-class CreatedAlert(TypedDict):
-    name: str
-    query: str
-    condition: Condition
-    classes: list[str]
-    cameras: list[str]
-    words: list[str]
-    zones: list[str]
-    hours: ActiveHours | None
-    timezone: str
-    min_seconds: int
-    description: str
-    created: str
-    note: NotRequired[str]
-    rule: str | None
-
-
-class KnownPlateOut(TypedDict):
-    plate: str
-    name: str
-    list_id: str
-    list_name: str
-    near: bool
-
-
-EventOut = TypedDict(
-    "EventOut",
-    {
-        "plate": NotRequired[str],
-        "known_plates": NotRequired[list[KnownPlateOut]],
-        "plate_match": NotRequired[Literal["", "exact", "near"]],
-        "sound": NotRequired[str],
-        "state_box": NotRequired[str],
-        "state": NotRequired[str],
-        "person_event": NotRequired[str],
-        "face": NotRequired[str],
-        "person_id": NotRequired[str],
-        "name": NotRequired[str],
-        "found_by": NotRequired[str],
-        "id": str,
-        "camera": str,
-        "class": str,
-        "colours": list[str],
-        "tags": NotRequired[list[str]],
-        "title": str,
-        "score": float,
-        "start": str,
-        "end": str,
-        "box": list[float],
-        "zones": list[str],
-        "text": list[str],
-        "description": str,
-        "described_by": str,
-        "still": bool,
-        "source": NotRequired[str],
-        "best": str,
-        "snapshot_url": str,
-        "clip_url": str,
-    },
-)
-
-
-class AlertOut(TypedDict):
-    id: int
-    search: str
-    at: str
-    event: EventOut
-    not_checked: bool
-
-
-class AlertList(TypedDict):
-    silent_regions: NotRequired[list[str]]
-    items: list[AlertOut]
-    after: int
-
-
-class ConditionChoicesOut(TypedDict):
-    sounds: list[str]
-    names: list[str]
-
-
 class NotificationOut(TypedDict):
     id: int
     rule_name: str
@@ -373,6 +143,39 @@ class MutedCameraList(TypedDict):
     items: list[str]
     until: dict[str, str]
     next_cursor: NotRequired[None]
+
+
+class ConditionChoicesOut(TypedDict):
+    sounds: list[str]
+    names: list[str]
+
+
+class ActiveHours(TypedDict):
+    start: NotRequired[str]
+    end: NotRequired[str]
+    days: NotRequired[list[int]]
+
+
+class WeeklyRange(TypedDict):
+    start: NotRequired[str]
+    end: NotRequired[str]
+    days: NotRequired[list[int]]
+
+
+class Location(TypedDict):
+    latitude: float
+    longitude: float
+
+
+class WeeklySchedule(TypedDict):
+    ranges: list[WeeklyRange]
+    location: NotRequired[Location | None]
+
+
+class Absence(TypedDict):
+    by: NotRequired[str | None]
+    since: NotRequired[str]
+    for_s: NotRequired[int | None]
 
 
 class PresetTurn(TypedDict):
@@ -505,6 +308,37 @@ class PresenceMode(TypedDict):
     mode: Literal["home", "away"]
 
 
+class Condition(TypedDict):
+    cameras: NotRequired[list[str]]
+    groups: NotRequired[list[str]]
+    zones: NotRequired[list[str]]
+    classes: NotRequired[list[str]]
+    any_event: NotRequired[bool]
+    excluded_classes: NotRequired[list[str]]
+    with_classes: NotRequired[list[str]]
+    min_count: NotRequired[int]
+    colours: NotRequired[list[str]]
+    words: NotRequired[list[str]]
+    phrases: NotRequired[list[str]]
+    plate: NotRequired[str]
+    plates: NotRequired[Literal["", "listed", "unlisted"]]
+    plate_lists: NotRequired[list[str]]
+    sounds: NotRequired[list[str]]
+    state_box: NotRequired[str]
+    states: NotRequired[list[str]]
+    faces: NotRequired[list[str]]
+    names: NotRequired[list[str]]
+    hours: NotRequired[ActiveHours]
+    schedule: NotRequired[WeeklySchedule | None]
+    timezone: NotRequired[str]
+    min_seconds: NotRequired[int]
+    description: NotRequired[str]
+    rules: NotRequired[list[str]]
+    direction: NotRequired[Literal["", "left_to_right", "right_to_left"]]
+    absence: NotRequired[Absence | None]
+    problems: NotRequired[list[str]]
+
+
 class SavedOut(TypedDict):
     name: str
     query: str
@@ -524,6 +358,172 @@ class SavedOut(TypedDict):
 class SavedList(TypedDict):
     items: list[SavedOut]
     next_cursor: NotRequired[None]
+
+
+class KnownPlateOut(TypedDict):
+    plate: str
+    name: str
+    list_id: str
+    list_name: str
+    near: bool
+
+
+EventOut = TypedDict(
+    "EventOut",
+    {
+        "plate": NotRequired[str],
+        "known_plates": NotRequired[list[KnownPlateOut]],
+        "plate_match": NotRequired[Literal["", "exact", "near"]],
+        "sound": NotRequired[str],
+        "state_box": NotRequired[str],
+        "state": NotRequired[str],
+        "person_event": NotRequired[str],
+        "face": NotRequired[str],
+        "person_id": NotRequired[str],
+        "name": NotRequired[str],
+        "found_by": NotRequired[str],
+        "id": str,
+        "camera": str,
+        "class": str,
+        "colours": list[str],
+        "tags": NotRequired[list[str]],
+        "title": str,
+        "score": float,
+        "start": str,
+        "end": str,
+        "box": list[float],
+        "zones": list[str],
+        "text": list[str],
+        "description": str,
+        "described_by": str,
+        "still": bool,
+        "source": NotRequired[str],
+        "best": str,
+        "snapshot_url": str,
+        "clip_url": str,
+    },
+)
+
+
+class AlertOut(TypedDict):
+    id: int
+    search: str
+    at: str
+    event: EventOut
+    not_checked: bool
+
+
+class AlertList(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    items: list[AlertOut]
+    after: int
+
+
+PlanPart = TypedDict(
+    "PlanPart",
+    {
+        "classes": NotRequired[list[str]],
+        "cameras": NotRequired[list[str]],
+        "groups": NotRequired[list[str]],
+        "from": NotRequired[str | None],
+        "to": NotRequired[str | None],
+    },
+)
+
+
+class RelatedPart(TypedDict):
+    order: Literal["after", "before"]
+    within_s: NotRequired[int]
+    classes: list[str]
+    cameras: NotRequired[list[str]]
+    zones: NotRequired[list[str]]
+    colours: NotRequired[list[str]]
+
+
+Plan = TypedDict(
+    "Plan",
+    {
+        "classes": NotRequired[list[str]],
+        "cameras": NotRequired[list[str]],
+        "groups": NotRequired[list[str]],
+        "from": NotRequired[str | None],
+        "to": NotRequired[str | None],
+        "intent": Literal[
+            "count",
+            "most at once",
+            "find",
+            "any",
+            "first",
+            "last",
+            "when",
+            "how long",
+            "which camera",
+            "colour",
+            "quote",
+            "summary",
+            "coverage",
+            "cameras",
+            "event",
+            "similar",
+            "alert",
+            "busiest",
+            "compare",
+            "look now",
+        ],
+        "words": NotRequired[list[str]],
+        "zones": NotRequired[list[str]],
+        "hours": NotRequired[ActiveHours | None],
+        "schedule": NotRequired[WeeklySchedule | None],
+        "min_seconds": NotRequired[int],
+        "versus": NotRequired[PlanPart | None],
+        "unit": NotRequired[Literal["hour", "day", "camera"]],
+        "route": NotRequired[Literal["", "after", "before"]],
+        "plates": NotRequired[str],
+        "options": NotRequired[
+            list[
+                Literal[
+                    "now",
+                    "present",
+                    "newest",
+                    "newest_first",
+                    "one",
+                    "fewest",
+                    "away",
+                    "unusual",
+                    "asks_who",
+                    "is_name",
+                    "is_foreign",
+                ]
+            ]
+        ],
+        "event": NotRequired[str | None],
+        "cited": NotRequired[str | None],
+        "further": NotRequired[Condition | None],
+        "per": NotRequired[Literal["", "hour", "day", "camera"]],
+        "related": NotRequired[RelatedPart | None],
+        "ever": NotRequired[bool],
+        "action": NotRequired[bool],
+        "changes": NotRequired[bool],
+        "language": NotRequired[str],
+    },
+)
+
+
+class CreatedAlert(TypedDict):
+    name: str
+    query: str
+    condition: Condition
+    classes: list[str]
+    cameras: list[str]
+    words: list[str]
+    zones: list[str]
+    hours: ActiveHours | None
+    timezone: str
+    min_seconds: int
+    description: str
+    created: str
+    note: NotRequired[str]
+    rule: str | None
 
 
 class SuggestionOut(TypedDict):

@@ -15,26 +15,17 @@ export type TokenOut = { id: string; tenant: string; role: string; name: string;
 export type TokenList = { items: Array<TokenOut>; next_cursor: string | null; };
 export type UserList = { items: Array<UserOut>; next_cursor?: null; };
 export type InvitationOut = { id: string; name: string; kind: string; role: "admin" | "operator" | "viewer" | null; grants: Array<Grant>; enabled: boolean; uses_codes: boolean; passkeys: Array<PasskeyOut>; invited_until: string | null; link: string; };
-export type ActiveHours = { start?: string; end?: string; days?: Array<number>; };
-export type WeeklyRange = { start?: string; end?: string; days?: Array<number>; };
-export type Location = { latitude: number; longitude: number; };
-export type WeeklySchedule = { ranges: Array<WeeklyRange>; location?: Location | null; };
-export type PlanPart = { classes?: Array<string>; cameras?: Array<string>; groups?: Array<string>; from?: string | null; to?: string | null; };
-export type Absence = { by?: string | null; since?: string; for_s?: number | null; };
-export type Condition = { cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; sounds?: Array<string>; state_box?: string; states?: Array<string>; faces?: Array<string>; names?: Array<string>; hours?: ActiveHours; schedule?: WeeklySchedule | null; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; absence?: Absence | null; problems?: Array<string>; };
-export type RelatedPart = { order: "after" | "before"; within_s?: number; classes: Array<string>; cameras?: Array<string>; zones?: Array<string>; colours?: Array<string>; };
-export type Plan = { classes?: Array<string>; cameras?: Array<string>; groups?: Array<string>; from?: string | null; to?: string | null; intent: "count" | "most at once" | "find" | "any" | "first" | "last" | "when" | "how long" | "which camera" | "colour" | "quote" | "summary" | "coverage" | "cameras" | "event" | "similar" | "alert" | "busiest" | "compare" | "look now"; words?: Array<string>; zones?: Array<string>; hours?: ActiveHours | null; schedule?: WeeklySchedule | null; min_seconds?: number; versus?: PlanPart | null; unit?: "hour" | "day" | "camera"; route?: "" | "after" | "before"; plates?: string; options?: Array<"now" | "present" | "newest" | "newest_first" | "one" | "fewest" | "away" | "unusual" | "asks_who" | "is_name" | "is_foreign">; event?: string | null; cited?: string | null; further?: Condition | null; per?: "" | "hour" | "day" | "camera"; related?: RelatedPart | null; ever?: boolean; action?: boolean; changes?: boolean; language?: string; };
-export type CreatedAlert = { name: string; query: string; condition: Condition; classes: Array<string>; cameras: Array<string>; words: Array<string>; zones: Array<string>; hours: ActiveHours | null; timezone: string; min_seconds: number; description: string; created: string; note?: string; rule: string | null; };
-export type KnownPlateOut = { plate: string; name: string; list_id: string; list_name: string; near: boolean; };
-export type EventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; sound?: string; state_box?: string; state?: string; person_event?: string; face?: string; person_id?: string; name?: string; found_by?: string; id: string; camera: string; class: string; colours: Array<string>; tags?: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; };
-export type AlertOut = { id: number; search: string; at: string; event: EventOut; not_checked: boolean; };
-export type AlertList = { silent_regions?: Array<string>; items: Array<AlertOut>; after: number; };
-export type ConditionChoicesOut = { sounds: Array<string>; names: Array<string>; };
 export type NotificationOut = { id: number; rule_name: string; kind: string; camera: string; label: string; problem_kind: string; is_over: boolean; cause: string; event_id: string; at: string; count: number; acknowledged: boolean; problem: string; not_checked: boolean; detail: Record<string, string>; };
 export type NotificationList = { silent_regions?: Array<string>; items: Array<NotificationOut>; next_cursor: string | null; };
 export type PushKeyOut = { key: string; };
 export type ReviewedOut = { events: Array<string>; };
 export type MutedCameraList = { items: Array<string>; until: Record<string, string>; next_cursor?: null; };
+export type ConditionChoicesOut = { sounds: Array<string>; names: Array<string>; };
+export type ActiveHours = { start?: string; end?: string; days?: Array<number>; };
+export type WeeklyRange = { start?: string; end?: string; days?: Array<number>; };
+export type Location = { latitude: number; longitude: number; };
+export type WeeklySchedule = { ranges: Array<WeeklyRange>; location?: Location | null; };
+export type Absence = { by?: string | null; since?: string; for_s?: number | null; };
 export type PresetTurn = { camera: string; preset: string; name?: string; };
 export type NotificationRuleOut = { id: string; cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; sounds?: Array<string>; state_box?: string; states?: Array<string>; faces?: Array<string>; names?: Array<string>; hours?: ActiveHours; schedule?: WeeklySchedule | null; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; absence?: Absence | null; problems?: Array<string>; name: string; trigger?: "event" | "search" | "health"; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; language?: "en" | "de"; other_language?: string; user: string; paused_until: string | null; service_names: Array<string>; webhook_host?: string; turn?: PresetTurn | null; last_fired: string | null; obstacle: "no_camera" | "no_zone" | "other_objects" | "no_search" | null; outdated_regions?: Array<string>; warning?: string; note?: string; };
 export type NotificationRuleList = { mode: "home" | "away"; items: Array<NotificationRuleOut>; next_cursor?: null; };
@@ -44,8 +35,17 @@ export type RulePreviewOut = { silent_regions?: Array<string>; messages: number;
 export type ZoneOut = { camera: string; name: string; title: string; rules: Array<string>; other_rules: number; };
 export type ZoneList = { silent_regions?: Array<string>; items: Array<ZoneOut>; next_cursor?: null; };
 export type PresenceMode = { mode: "home" | "away"; };
+export type Condition = { cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; sounds?: Array<string>; state_box?: string; states?: Array<string>; faces?: Array<string>; names?: Array<string>; hours?: ActiveHours; schedule?: WeeklySchedule | null; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; absence?: Absence | null; problems?: Array<string>; };
 export type SavedOut = { name: string; query: string; condition: Condition; classes: Array<string>; cameras: Array<string>; words: Array<string>; zones: Array<string>; hours: ActiveHours | null; timezone: string; min_seconds: number; description: string; created: string; note?: string; };
 export type SavedList = { items: Array<SavedOut>; next_cursor?: null; };
+export type KnownPlateOut = { plate: string; name: string; list_id: string; list_name: string; near: boolean; };
+export type EventOut = { plate?: string; known_plates?: Array<KnownPlateOut>; plate_match?: "" | "exact" | "near"; sound?: string; state_box?: string; state?: string; person_event?: string; face?: string; person_id?: string; name?: string; found_by?: string; id: string; camera: string; class: string; colours: Array<string>; tags?: Array<string>; title: string; score: number; start: string; end: string; box: Array<number>; zones: Array<string>; text: Array<string>; description: string; described_by: string; still: boolean; source?: string; best: string; snapshot_url: string; clip_url: string; };
+export type AlertOut = { id: number; search: string; at: string; event: EventOut; not_checked: boolean; };
+export type AlertList = { silent_regions?: Array<string>; items: Array<AlertOut>; after: number; };
+export type PlanPart = { classes?: Array<string>; cameras?: Array<string>; groups?: Array<string>; from?: string | null; to?: string | null; };
+export type RelatedPart = { order: "after" | "before"; within_s?: number; classes: Array<string>; cameras?: Array<string>; zones?: Array<string>; colours?: Array<string>; };
+export type Plan = { classes?: Array<string>; cameras?: Array<string>; groups?: Array<string>; from?: string | null; to?: string | null; intent: "count" | "most at once" | "find" | "any" | "first" | "last" | "when" | "how long" | "which camera" | "colour" | "quote" | "summary" | "coverage" | "cameras" | "event" | "similar" | "alert" | "busiest" | "compare" | "look now"; words?: Array<string>; zones?: Array<string>; hours?: ActiveHours | null; schedule?: WeeklySchedule | null; min_seconds?: number; versus?: PlanPart | null; unit?: "hour" | "day" | "camera"; route?: "" | "after" | "before"; plates?: string; options?: Array<"now" | "present" | "newest" | "newest_first" | "one" | "fewest" | "away" | "unusual" | "asks_who" | "is_name" | "is_foreign">; event?: string | null; cited?: string | null; further?: Condition | null; per?: "" | "hour" | "day" | "camera"; related?: RelatedPart | null; ever?: boolean; action?: boolean; changes?: boolean; language?: string; };
+export type CreatedAlert = { name: string; query: string; condition: Condition; classes: Array<string>; cameras: Array<string>; words: Array<string>; zones: Array<string>; hours: ActiveHours | null; timezone: string; min_seconds: number; description: string; created: string; note?: string; rule: string | null; };
 export type SuggestionOut = { label: string; question: string; };
 export type CitationOut = { camera: string; start: string; end: string; event_id: string; clip_url: string; snapshot_url?: string; };
 export type StepOut = { did: string; given: Record<string, unknown>; came: string; };
@@ -270,9 +270,6 @@ export type Operations = {
   renew_invitation: [{ id: string; }, InvitationOut];
   change_user: [{ id: string; role?: "admin" | "operator" | "viewer" | null; grants?: Array<Grant>; enabled?: boolean; }, UserOut];
   remove_user: [{ id: string; }, null];
-  create_alert: [{ timezone?: string; name: string; plan: Plan; user?: string; }, CreatedAlert];
-  list_alerts: [{ after?: number | null; limit?: number; }, AlertList];
-  list_condition_choices: [{ }, ConditionChoicesOut];
   list_notifications: [{ cursor?: string | null; limit?: number; }, NotificationList];
   acknowledge_notifications: [{ ids: Array<number>; }, null];
   get_push_key: [{ }, PushKeyOut];
@@ -282,6 +279,7 @@ export type Operations = {
   list_muted_cameras: [{ }, MutedCameraList];
   mute_camera: [{ id: string; until?: string | null; }, null];
   unmute_camera: [{ id: string; }, null];
+  list_condition_choices: [{ }, ConditionChoicesOut];
   list_notification_rules: [{ }, NotificationRuleList];
   put_notification_rule: [{ id: string; cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; sounds?: Array<string>; state_box?: string; states?: Array<string>; faces?: Array<string>; names?: Array<string>; hours?: ActiveHours; schedule?: WeeklySchedule | null; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; absence?: Absence | null; problems?: Array<string>; name: string; trigger?: "event" | "search" | "health"; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; webhook?: string | null; turn?: PresetTurn | null; user?: string; paused_until?: string | null; services?: Array<string> | null; language?: string; other_language?: string; }, NotificationRuleOut];
   remove_notification_rule: [{ id: string; }, null];
@@ -292,6 +290,8 @@ export type Operations = {
   list_searches: [{ }, SavedList];
   save_search: [{ timezone?: string; name: string; query?: string; condition?: Condition | null; }, SavedOut];
   remove_search: [{ name: string; }, null];
+  list_alerts: [{ after?: number | null; limit?: number; }, AlertList];
+  create_alert: [{ timezone?: string; name: string; plan: Plan; user?: string; }, CreatedAlert];
   ask: [{ region?: string; timezone?: string; question?: string; plan?: Plan | null; previous?: Plan | null; language?: string; last_visit?: string | null; }, AskOut];
   read_condition: [{ timezone?: string; text: string; language?: string; }, ConditionOut];
   list_audit_entries: [{ text?: string; from?: string | null; to?: string | null; language?: string; merged?: boolean; cursor?: string | null; limit?: number; }, AuditList];
@@ -499,9 +499,6 @@ export const ROUTES = {
   renew_invitation: ["POST", "/v1/users/{id}/invitation"],
   change_user: ["PATCH", "/v1/users/{id}"],
   remove_user: ["DELETE", "/v1/users/{id}"],
-  create_alert: ["POST", "/v1/alerts"],
-  list_alerts: ["GET", "/v1/alerts"],
-  list_condition_choices: ["GET", "/v1/conditions/choices"],
   list_notifications: ["GET", "/v1/notifications"],
   acknowledge_notifications: ["POST", "/v1/notifications/acknowledge"],
   get_push_key: ["GET", "/v1/push"],
@@ -511,6 +508,7 @@ export const ROUTES = {
   list_muted_cameras: ["GET", "/v1/muted-cameras"],
   mute_camera: ["PUT", "/v1/muted-cameras/{id}"],
   unmute_camera: ["DELETE", "/v1/muted-cameras/{id}"],
+  list_condition_choices: ["GET", "/v1/conditions/choices"],
   list_notification_rules: ["GET", "/v1/notification-rules"],
   put_notification_rule: ["PUT", "/v1/notification-rules/{id}"],
   remove_notification_rule: ["DELETE", "/v1/notification-rules/{id}"],
@@ -521,6 +519,8 @@ export const ROUTES = {
   list_searches: ["GET", "/v1/searches"],
   save_search: ["POST", "/v1/searches"],
   remove_search: ["DELETE", "/v1/searches/{name}"],
+  list_alerts: ["GET", "/v1/alerts"],
+  create_alert: ["POST", "/v1/alerts"],
   ask: ["POST", "/v1/ask"],
   read_condition: ["POST", "/v1/conditions/read"],
   list_audit_entries: ["GET", "/v1/audit"],
