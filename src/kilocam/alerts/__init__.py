@@ -1,6 +1,6 @@
-"""Conditions of alerts, the matcher that applies them to events, and saved searches.
+"""Alerts: their conditions, the matcher that applies them to events, and all that leaves Kilocam.
 
-Owns: `Condition`, its checks, saved searches with their alerts, the queue of picture checks.
-Never does: know a receiver. `notifications` decides who is told, and what they may see.
+The matcher knows no receiver. `notifications` decides who is told, and what they may see. `outputs`
+sends events to other programs, and `sending` runs them. `health` lists the problems of a tenant.
 Start reading at: `condition.py`, then `matcher.py`.
 """

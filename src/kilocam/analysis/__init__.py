@@ -1,10 +1,12 @@
 """Video analysis: which windows are analysed, when, and which objects they show.
 
 Contains the scheduler, motion detection, object detection and tracking, camera health, canary
-trials and the pool of worker processes. `enrichments` has the models that add to its events.
+trials and the pool of worker processes. `enrichments` has the models that add to its events, and
+`model_catalogue` installs them.
 
-It does not store results, serve HTTP or open footage files: other packages pass storage in. Start
-reading at `service.py`; `docs/design/analysis.md` gives the reasons.
+That code stores no results and opens no footage files. `analyst` connects it to both, and
+`on_demand` runs models for requests. Start reading at `service.py`; `docs/design/analysis.md` gives
+the reasons.
 
 The public names are listed in `exports.py` and loaded on first use. A worker process needs none of
 them, and starts in half the time without the services, the bus and the settings.

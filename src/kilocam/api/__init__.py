@@ -1,9 +1,8 @@
-"""The HTTP API: a catalogue of typed endpoints, served by REST and MCP, with authentication.
+"""The HTTP API: a catalogue of typed endpoints, served by REST and MCP, and the web UI.
 
-Owns: endpoints and their schemas, who may call them, REST, live pictures, sign-in, limits, problem
-details, health.
-Never does: SQL, decoding, camera protocols; endpoints call the packages below.
-Start reading at: `catalogue.py`, then `rest.py` and `operations/`.
+Owns: endpoints and their schemas, authentication, streams, limits of input, problem details.
+Never does: the work. An endpoint reads a request, calls a package below, and writes the answer.
+Start reading at: `catalogue.py`, then `app.py` and `endpoints/`.
 """
 
 from kilocam.api.app import ApiServices, make_app

@@ -40,10 +40,10 @@ class RequestMetrics:
         )
         self.sockets = metrics.gauge("sockets", "Open WebSockets.")
 
-    def answered(self, operation: str, status: int, seconds: float) -> None:
+    def answered(self, endpoint: str, status: int, seconds: float) -> None:
         """Count an answer."""
-        self._answers.labels(operation, str(status)).inc()
-        self._seconds.labels(operation).observe(seconds)
+        self._answers.labels(endpoint, str(status)).inc()
+        self._seconds.labels(endpoint).observe(seconds)
 
 
 class AccessLogMiddleware:
@@ -79,7 +79,7 @@ class AccessLogMiddleware:
         if status == 101:
             self._meter.sockets.dec()
         else:
-            self._meter.answered(_operation(scope), status, seconds)
+            self._meter.answered(_endpoint_name(scope), status, seconds)
         method = scope.get("method", "WS")
         path = redact_path(scope["path"])
         actor = scope.get("state", {}).get("actor", "-")
@@ -97,6 +97,6 @@ def redact_path(path: str) -> str:
     return path.encode("unicode_escape").decode()[:300]
 
 
-def _operation(scope: Scope) -> str:
-    """The operation's name. Paths would make too many labels."""
+def _endpoint_name(scope: Scope) -> str:
+    """The endpoint's name. Paths would make too many labels."""
     return getattr(scope.get("endpoint"), "__name__", "none")

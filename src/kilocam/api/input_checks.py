@@ -162,7 +162,7 @@ def add_text_limits(schema: Schema, root: Schema | None = None) -> Schema:
 
 
 def check_text_lengths(given: Mapping[str, object], describe: Callable[[], Schema]) -> None:
-    """Raise 422 if a text in the arguments of an operation is longer than their schema allows."""
+    """Raise 422 if a text in the arguments of an endpoint is longer than their schema allows."""
     if long := list(_long_texts(given, ("arguments",))):
         schema = add_text_limits(describe())
         _refuse_too_long(long, {"properties": {"arguments": schema}}, schema)

@@ -66,7 +66,7 @@ OPEN_ENDPOINTS = frozenset({
     "open_share_link", "get_shared_clip", "export_shared_case", "check_media_link",
     "get_hook", "post_hook", "get_hook_with_password", "post_hook_with_password",
 })  # fmt: skip
-"""Operations without authentication, or with credentials in their input."""
+"""Endpoints without authentication, or with credentials in their input."""
 
 
 def query_parameters(taken: type[BaseModel]) -> JsonObject:

@@ -34,7 +34,7 @@ from kilocam.api.routing import EndpointFactory, LazyRoute, RouteSet
 from kilocam.api.sse import (
     SSE_CONTENT,
     ClientDisconnected,
-    operation_sse_response,
+    endpoint_sse_response,
     run_until_disconnect,
     wants_sse,
 )
@@ -216,7 +216,7 @@ async def _respond(
     elif wants_sse(request):
         events = endpoint.stream(caller, taken)
         try:
-            return await operation_sse_response(request, events, check_access)
+            return await endpoint_sse_response(request, events, check_access)
         finally:  # only now it is known whether regions are asked
             endpoint.audit(caller, taken)
     else:

@@ -114,10 +114,10 @@ def sse_response(events: AsyncGenerator[str, None], check_access: _AccessCheck) 
     )
 
 
-async def operation_sse_response(
+async def endpoint_sse_response(
     request: Request, events: SseEvents, check_access: _AccessCheck
 ) -> Response:
-    """The same for an operation, which ends if the client disconnects.
+    """The same for an endpoint, which ends if the client disconnects.
 
     An error before the first event becomes a problem.
 

@@ -2,6 +2,7 @@
 
 Owns: the grammar that makes a plan of a sentence, running the plan, and the wording of answers.
 Never does: HTTP; SQL; read anything but the data of the caller; let a model word an answer.
+`reads` is the interface to that data; `sites` has its implementation across regions.
 Start reading at: `service.py`, then `question_reader.py` and `planner.py`.
 """
 

@@ -41,7 +41,7 @@ class Step:
     """One step towards an answer."""
 
     did: str
-    """The API operation, or `read`, `wait`, `look`, `model`."""
+    """The endpoint, or `read`, `wait`, `look`, `model`."""
     given: Mapping[str, object] = field(default_factory=dict)
     came: str
     """The result in a few words, without text from cameras."""

@@ -1,6 +1,7 @@
-"""Code that several packages share: ids, times, settings, camera rules, errors and small tools.
+"""What all packages build on: ids, times, settings, errors and small tools.
 
-Code that only one package needs belongs there. Start reading at `types/footage.py`.
+`bus` is the queue, `database` Postgres, `operations` runs long tasks, and `llm` calls language
+models. Code that only one package needs belongs there. Start reading at `types/footage.py`.
 """
 
 from kilocam.core.clock import Clock, SystemClock, now_us

@@ -6,6 +6,10 @@ Never does: HTTP, decoding footage, object detection.
 Start reading at: `store/window_writer.py` and `store/contributions.py` (writing), then
 `search/event_queries.py` (reading).
 
+On top of that, `visibility` decides what a caller may see, and `reports` makes Review and charts.
+`visual_search` compares pictures, `cases` keeps evidence, and `retention` deletes and erases.
+`kinds` has the types that analysis shares with this package.
+
 The public names are listed in `exports.py` and loaded on first use, so that a worker process can
 import a part of this package without the database.
 """

@@ -3,6 +3,7 @@
 Owns: tenants, cameras with their encrypted addresses and their rules, API tokens, the key file, the
 event store (`fleet_event`) with its projections, documents, the audit log.
 Never does: HTTP; connect to a camera; show a credential.
+`accounts` has users and sessions, `access` the caller of a request, `machines` their placement.
 Start reading at: `fleet.py`, then `event_sourcing.py`.
 """
 

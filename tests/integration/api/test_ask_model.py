@@ -28,7 +28,7 @@ from tests.fakes.question_gateway import NOW, QuestionGateway, question_gateway,
 
 from kilocam.ask import AskService, RewordingModel
 from kilocam.core import CameraKey
-from kilocam.core.llm import Endpoint
+from kilocam.core.llm import LlmEndpoint
 from kilocam.core.llm.client import LanguageModel
 from kilocam.core.settings import LlmSettings
 from kilocam.events.visual_search.picture_checks.endpoint_model import EndpointVisionModel
@@ -61,7 +61,7 @@ async def server() -> AsyncIterator[ModelServer]:
 @asynccontextmanager
 async def open_models(server, name="m-1", *, tokens=30_000, model_s=20.0):
     settings = LlmSettings(base_url=server.base_url, model=name, tokens_per_question=tokens)
-    async with LanguageModel(Endpoint(base_url=server.base_url, model=name)) as chat:
+    async with LanguageModel(LlmEndpoint(base_url=server.base_url, model=name)) as chat:
         model = RewordingModel(chat, tokens)
         yield (
             AskService(model, FakeClock(NOW), model_s=model_s),

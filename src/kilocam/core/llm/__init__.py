@@ -7,8 +7,8 @@ Start reading at: `client.py`. Import it by its own name: it loads an HTTP clien
 of this package do not need.
 """
 
-from kilocam.core.llm.endpoint import Endpoint, llm_endpoint
+from kilocam.core.llm.endpoint import LlmEndpoint, llm_endpoint
 from kilocam.core.llm.errors import LlmError, LlmFailure
 from kilocam.core.llm.requests import PictureQuestion, TextPrompt
 
-__all__ = ["Endpoint", "LlmError", "LlmFailure", "PictureQuestion", "TextPrompt", "llm_endpoint"]
+__all__ = ["LlmEndpoint", "LlmError", "LlmFailure", "PictureQuestion", "TextPrompt", "llm_endpoint"]

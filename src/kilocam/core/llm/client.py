@@ -26,7 +26,7 @@ from kilocam.core.llm.dialect import (
     refusal_reason,
     strip_reasoning,
 )
-from kilocam.core.llm.endpoint import Endpoint
+from kilocam.core.llm.endpoint import LlmEndpoint
 from kilocam.core.llm.errors import LlmError, LlmFailure
 from kilocam.core.llm.health import EndpointHealth
 from kilocam.core.llm.requests import (
@@ -90,7 +90,7 @@ class LanguageModel:
 
     def __init__(
         self,
-        endpoint: Endpoint,
+        endpoint: LlmEndpoint,
         *,
         limit_s: float = 60.0,
         use: str = "",

@@ -8,7 +8,7 @@ from kilocam.core.settings import LlmSettings
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Endpoint:
+class LlmEndpoint:
     """An OpenAI-compatible endpoint; the settings check `base_url`."""
 
     base_url: str
@@ -30,9 +30,9 @@ class Endpoint:
         return parts.scheme != "https" and not is_loopback(parts.hostname or "")
 
 
-def llm_endpoint(settings: LlmSettings) -> Endpoint:
+def llm_endpoint(settings: LlmSettings) -> LlmEndpoint:
     """Return the configured endpoint."""
-    return Endpoint(
+    return LlmEndpoint(
         base_url=settings.base_url,
         model=settings.model,
         api_key=settings.api_key,

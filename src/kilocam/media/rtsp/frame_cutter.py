@@ -28,7 +28,7 @@ class _VideoPacket(NamedTuple):
 
 
 class RtpFrameCutter:
-    """Implements `FrameCutter` of the package `record`."""
+    """Implements `FrameCutter` of `recording.log`."""
 
     def key_frame(self, track: TrackLike, payloads: Iterable[bytes], timestamp: int) -> bytes:
         """The packets of the key frame with which `payloads` begin; empty if it is not intact.

@@ -21,7 +21,7 @@ from tests.fakes.llm_server import (
 )
 
 from kilocam.core.failures import current_failures
-from kilocam.core.llm import Endpoint, LlmError, LlmFailure, PictureQuestion, TextPrompt
+from kilocam.core.llm import LlmEndpoint, LlmError, LlmFailure, PictureQuestion, TextPrompt
 from kilocam.core.llm.client import LanguageModel
 
 pytestmark = pytest.mark.asyncio
@@ -38,7 +38,7 @@ async def server() -> AsyncIterator[ModelServer]:
 
 
 async def ask(server: ModelServer, *, key: str = KEY, limit_s: float = 20.0) -> str:
-    endpoint = Endpoint(base_url=server.base_url, model="eye-1", api_key=key)
+    endpoint = LlmEndpoint(base_url=server.base_url, model="eye-1", api_key=key)
     async with LanguageModel(endpoint, limit_s=limit_s, clock=FakeClock(0)) as model:
         return await model.ask(QUESTION)
 
@@ -142,7 +142,7 @@ async def test_retry_after_header(server: ModelServer, header: str, wait_us: int
 
 
 async def test_endpoint_text_hides_the_key(server: ModelServer) -> None:
-    endpoint = Endpoint(base_url=server.base_url, model="eye-1", api_key=KEY)
+    endpoint = LlmEndpoint(base_url=server.base_url, model="eye-1", api_key=KEY)
     assert KEY not in f"{endpoint!r} {endpoint.label}"
 
 
@@ -158,17 +158,17 @@ async def test_endpoint_text_hides_the_key(server: ModelServer) -> None:
     ],
 )
 async def test_unencrypted_endpoints_are_recognised(url: str, exposed: bool) -> None:
-    assert Endpoint(base_url=url, model="m").is_unencrypted is exposed
+    assert LlmEndpoint(base_url=url, model="m").is_unencrypted is exposed
 
 
 async def complete(server: ModelServer) -> str:
-    async with LanguageModel(Endpoint(base_url=server.base_url, model="m-1")) as model:
+    async with LanguageModel(LlmEndpoint(base_url=server.base_url, model="m-1")) as model:
         return await model.complete(PROMPT, "What is there?")
 
 
 async def test_refused_schema_is_left_out_from_then_on(server: ModelServer) -> None:
     server.will(refuses("unknown field"), says("Cars."))
-    async with LanguageModel(Endpoint(base_url=server.base_url, model="m")) as model:
+    async with LanguageModel(LlmEndpoint(base_url=server.base_url, model="m")) as model:
         assert [await model.complete(PROMPT, "") for _ in range(2)] == ["Cars."] * 2
     assert ["response_format" in each.body for each in server.asked] == [True, False, False]
 
@@ -201,14 +201,14 @@ async def test_endpoint_without_probabilities_answers_in_words(
     server: ModelServer, status: int
 ) -> None:
     server.will(refuses("not allowed for this model", status), says("Yes."), says("no"))
-    async with LanguageModel(Endpoint(base_url=server.base_url, model="m")) as model:
+    async with LanguageModel(LlmEndpoint(base_url=server.base_url, model="m")) as model:
         assert [await model.ask_yes_no(b"", "A hat?") for _ in range(2)] == [1, 0]
     assert [b"logprobs" in each.raw for each in server.asked] == [True, False, False]
 
 
 async def test_refused_picture_does_not_switch_probabilities_off(server: ModelServer) -> None:
     server.will(refuses("bad image"), refuses("bad image"), says("Yes."))
-    async with LanguageModel(Endpoint(base_url=server.base_url, model="m")) as model:
+    async with LanguageModel(LlmEndpoint(base_url=server.base_url, model="m")) as model:
         with pytest.raises(LlmError):
             await model.ask_yes_no(b"", "A hat?")
         await model.ask_yes_no(b"", "A hat?")
@@ -226,7 +226,7 @@ async def test_request_form_is_adapted_after_refusals(
     server: ModelServer,
 ) -> None:
     server.will(refuses(NEWER_LENGTH), refuses(NO_TEMPERATURE), says("Yes."))
-    async with LanguageModel(Endpoint(base_url=server.base_url, model="m"), limit_s=20) as model:
+    async with LanguageModel(LlmEndpoint(base_url=server.base_url, model="m"), limit_s=20) as model:
         assert await model.complete(PROMPT, "") == "Yes."
         assert await model.ask(QUESTION) == "Yes."
     *_, third, fourth = (each.body for each in server.asked)
@@ -243,7 +243,7 @@ async def test_parallel_refused_requests_are_adapted(
         await (refuses(NEWER_LENGTH) if is_old else says("Yes."))(writer)
 
     server.will(refuse_old_names)
-    async with LanguageModel(Endpoint(base_url=server.base_url, model="m"), limit_s=20) as model:
+    async with LanguageModel(LlmEndpoint(base_url=server.base_url, model="m"), limit_s=20) as model:
         assert await asyncio.gather(model.ask(QUESTION), model.ask(QUESTION)) == ["Yes.", "Yes."]
 
 
@@ -306,7 +306,7 @@ def choice(**fields: object) -> Act:
 
 
 async def ask_yes_no(server: ModelServer, patience_s: float = 0) -> float | None:
-    endpoint = Endpoint(base_url=server.base_url, model="m")
+    endpoint = LlmEndpoint(base_url=server.base_url, model="m")
     async with LanguageModel(endpoint, patience_s=patience_s) as model:
         return await model.ask_yes_no(b"", "A hat?")
 
@@ -396,7 +396,7 @@ async def test_busy_endpoint_is_asked_again(server: ModelServer, header: str) ->
 
 async def test_no_request_is_sent_before_retry_after(server: ModelServer) -> None:
     server.will(answers(b'{"error": "slow down"}', 429, "Retry-After: 30\r\n"), says("Yes"))
-    endpoint, clock = Endpoint(base_url=server.base_url, model="m"), FakeClock(0)
+    endpoint, clock = LlmEndpoint(base_url=server.base_url, model="m"), FakeClock(0)
     async with LanguageModel(endpoint, patience_s=18, clock=clock) as model:
         for _ in range(3):
             with pytest.raises(LlmError, match="slow down"):
@@ -414,7 +414,7 @@ def in_health() -> list[str]:
 async def test_failing_endpoint_is_in_health_until_it_answers(
     server: ModelServer, status: int
 ) -> None:
-    async with LanguageModel(Endpoint(base_url=server.base_url, model="m")) as model:
+    async with LanguageModel(LlmEndpoint(base_url=server.base_url, model="m")) as model:
         for use in (
             lambda: model.ask(QUESTION),
             lambda: model.ask_yes_no(b"", "A hat?"),
@@ -432,7 +432,7 @@ async def test_failing_endpoint_is_in_health_until_it_answers(
 
 async def test_endpoint_that_outlasts_its_caller_is_in_health(server: ModelServer) -> None:
     server.will(keeps_silent)
-    endpoint, clock = Endpoint(base_url=server.base_url, model="m"), FakeClock(0)
+    endpoint, clock = LlmEndpoint(base_url=server.base_url, model="m"), FakeClock(0)
     async with LanguageModel(endpoint, clock=clock) as model:
         asking = asyncio.create_task(model.ask(QUESTION))
         await asyncio.sleep(0)

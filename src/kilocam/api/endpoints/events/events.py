@@ -44,7 +44,7 @@ EVENT_PROBLEMS: dict[type[KilocamError], tuple[int, str]] = {
     FaceRefused: (422, "invalid"),
     ResultRejected: (422, "invalid"),
 }
-"""HTTP status and problem type for errors of these operations."""
+"""HTTP status and problem type for errors of these endpoints."""
 
 MAX_NAMES = 100
 

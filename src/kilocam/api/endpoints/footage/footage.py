@@ -34,7 +34,7 @@ from kilocam.recording.playback import (
 )
 
 MAX_FOOTAGE_US = 7 * 24 * HOUR_US
-"""The operation reads every piece of the range, two per second."""
+"""The endpoint reads every piece of the range, two per second."""
 MAX_PLAYLIST_US = 24 * HOUR_US
 """A day's playlist has 21,600 entries already."""
 MAX_TIMELAPSE_US = 31 * 24 * HOUR_US

@@ -42,7 +42,7 @@ OrderedRecord = tuple[int, bytes]
 
 
 class FrameCutter(Protocol):
-    """Knows the packets in payloads, which `record` does not."""
+    """Knows the packets in payloads, which the log does not."""
 
     def key_frame(self, track: Track, payloads: Iterable[bytes], timestamp: int) -> bytes:
         """The packets of the key frame with which `payloads` begin; empty if it is not intact."""
