@@ -106,6 +106,8 @@ MOVED = {
     "visual_search": "events.visual_search",
     "web": "api.web",
 }
+_FOR_PLUG_INS = "kilocam.enrichments.plugin"
+"""The manual names it, so that a plug-in works with every release. It gets no warning."""
 _OLD_PACKAGES = {f"kilocam.{name}".rpartition(".")[0] for name in MOVED} - {"kilocam"}
 
 
@@ -126,11 +128,13 @@ def forward_names(module: str) -> Callable[[str], object]:
     def find(name: str) -> object:
         old = f"{module}.{name}"
         is_special = name.startswith("__") and name != "__all__"
-        if is_special or find_spec(old) or not (present := present_name(old)):
+        is_own_module = (spec := find_spec(old)) is not None and spec.origin is not None
+        if is_special or is_own_module or not (present := present_name(old)):
             raise AttributeError(f"module {module!r} has no attribute {name!r}")
         present_module, _, attribute = present.rpartition(".")
         found = getattr(import_module(present_module), attribute)
-        warnings.warn(f"{old} is {present} now", DeprecationWarning, stacklevel=2)
+        if module != _FOR_PLUG_INS:
+            warnings.warn(f"{old} is {present} now", DeprecationWarning, stacklevel=2)
         return found
 
     return find

@@ -20,9 +20,13 @@ def test_each_entry_leads_somewhere(old):
             assert getattr(importlib.import_module(module), name) is present
 
 
-def test_entry_of_a_package_covers_its_modules():
-    with pytest.warns(DeprecationWarning, match="kilocam.analysis.enrichments.plugin.Tagger"):
-        assert importlib.import_module("kilocam.enrichments.plugin").Tagger is Tagger
+def test_plug_ins_import_their_interface_without_a_warning():
+    assert importlib.import_module("kilocam.enrichments.plugin").Tagger is Tagger
+
+
+def test_function_with_the_name_of_its_module_is_found():
+    with pytest.warns(DeprecationWarning, match="kilocam.recording.playback.clip"):
+        assert callable(importlib.import_module("kilocam.playback").clip)
 
 
 @pytest.mark.parametrize("module", ["kilocam.bus.nothing", "kilocam.media.nothing"])

@@ -3,7 +3,7 @@
 import numpy as np
 from numpy.typing import NDArray
 
-from kilocam.analysis.enrichments.plugin import Tagger
+from kilocam.enrichments.plugin import Tagger
 
 MIN_SHARE = 0.2
 """Of the pixels of the chest."""
