@@ -10,17 +10,16 @@ import os
 import sys
 from pathlib import Path
 
-from kilocam.database import ControlDatabase, TenantDatabase
-from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
-
 from kilocam.core import now_us
 from kilocam.core.data_dir import DataDir
 from kilocam.core.ids import make_timed_id
 from kilocam.core.settings import load_settings
+from kilocam.database import ControlDatabase, TenantDatabase
 from kilocam.events import SiteEvent, SiteEventStore
 from kilocam.events.partitions import create_partitions
 from kilocam.events.store.site_events import TimedBox
 from kilocam.fleet import load_camera_rules
+from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
 
 
 async def main(data: str, config: str, label: str) -> None:

@@ -14,7 +14,9 @@ _NOT_SOURCES = {"_name.c", "kilocam.toml"}
 
 @cache
 def paths() -> list[str]:
-    folders = [ROOT / name for name in ("src", "tests", "testlib", "bench", "tools", "deploy", "docs")]
+    folders = [
+        ROOT / name for name in ("src", "tests", "testlib", "bench", "tools", "deploy", "docs")
+    ]
     files = [*ROOT.iterdir(), *(file for folder in folders for file in folder.rglob("*.*"))]
     return [file.as_posix() for file in files]
 

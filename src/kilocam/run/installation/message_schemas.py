@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from kilocam.core import GopRef, GopRefs
 from kilocam.core.bus import Bus, BusTarget, Schema
-from kilocam.events import EventChange
+from kilocam.events.types import EventChange
 from kilocam.run.supervisor.role_process import RoleProcess
 
 # Messages of an earlier release may still be on the queue.

@@ -17,7 +17,8 @@ from kilocam.cameras.onvif.service.event_writer import CameraEventWriter, EventJ
 from kilocam.cameras.onvif.service.move_guard import MoveGuard
 from kilocam.core import Clock, KilocamError, SystemClock
 from kilocam.core.database import TenantDatabase
-from kilocam.events import CameraFaultStore, ReportedEventStore
+from kilocam.events.store.camera_faults import CameraFaultStore
+from kilocam.events.store.reported_events import ReportedEventStore
 from kilocam.fleet.control_leases import ControlLeases
 from kilocam.recording.machines.corrected_clock import ClockCorrection, CorrectedClock
 from kilocam.run.installation.archives import open_archive
