@@ -46,7 +46,11 @@ def log(tmp_path_factory: pytest.TempPathFactory) -> PlayableLog:
 
 
 def shorten_hours(monkeypatch) -> None:
-    for module in ("record.read.archive", "playback.segmenter", "playback.clip_layout"):
+    for module in (
+        "recording.log.read.archive",
+        "recording.playback.segmenter",
+        "recording.playback.clip_layout",
+    ):
         monkeypatch.setattr(f"kilocam.{module}.LISTED_US", 50_000_000)
     monkeypatch.setattr("kilocam.recording.playback.keyframe_index._BLOCK_US", 20_000_000)
     monkeypatch.setattr("kilocam.recording.playback.keyframe_index._SEARCHES_US", (10_000_000,))
