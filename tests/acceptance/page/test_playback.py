@@ -73,8 +73,10 @@ def test_playback_shows_the_picture_of_the_chosen_moment(page: Page, system: Run
     page.get_by_test_id("past").wait_for()
     page.keyboard.press(" ")
     expect(page.get_by_role("button", name="Play")).to_be_visible()
-    for ago_s in (14, 9):
-        wanted_us = time.time_ns() // 1000 - ago_s * 1_000_000
+    # Pictures are 250 ms apart, so a moment just before one shows a picture that is too old.
+    after_picture_us = grab(page, "past").now_us + 100_000
+    for earlier_s in (8, 3):
+        wanted_us = after_picture_us - earlier_s * 1_000_000
         show_moment(page, wanted_us)
         eventually(page, partial(shows, wanted_us))
 
