@@ -19,22 +19,22 @@ pytestmark = [pytest.mark.full, pytest.mark.timeout(1200)]
 
 ROOT = Path(__file__).parents[2]
 TESTS = {
-    "_code_products": ["property/visual_search/test_coded_vectors.py"],
-    "_grey": ["property/media/test_grey.py"],
+    "_code_products": ["property/events/visual_search/test_coded_vectors.py"],
+    "_grey": ["property/media/codecs/test_grey.py"],
     "_key_frame": ["property/analysis/test_key_frame.py"],
-    "_luma": ["property/media/test_luma.py", "fuzz/media/test_damaged_key_frames.py"],
+    "_luma": ["property/media/codecs/test_luma.py", "fuzz/media/codecs/test_damaged_key_frames.py"],
     "_packet_loop": [
-        "property/ingest/test_compiled_loop.py",
-        "property/ingest/test_ingest.py",
-        "property/ingest/test_packet_filter.py",
-        "unit/ingest/test_compiled_loop.py",
-        "unit/ingest/test_packet_scanner.py",
+        "property/cameras/ingest/test_compiled_loop.py",
+        "property/cameras/ingest/test_ingest.py",
+        "property/cameras/ingest/test_packet_filter.py",
+        "unit/cameras/ingest/test_compiled_loop.py",
+        "unit/cameras/ingest/test_packet_scanner.py",
     ],
     "_picture_measures": ["property/analysis/test_picture_measures.py"],
-    "_piece_records": ["property/record/test_compiled_records.py"],
-    "_piece_stamps": ["property/ingest/test_compiled_stamps.py"],
+    "_piece_records": ["property/recording/log/test_compiled_records.py"],
+    "_piece_stamps": ["property/cameras/ingest/test_compiled_stamps.py"],
     "_pixel_loops": ["property/analysis/detection/test_pixel_loops.py"],
-    "_plain_sender": ["property/simulate/test_compiled_player.py"],
+    "_plain_sender": ["property/cameras/simulate/test_compiled_player.py"],
 }
 FLAGS = "-g -fsanitize=address,undefined -fno-sanitize-recover=all"
 PLANTED = """
