@@ -3,13 +3,12 @@
 import csv
 import io
 import re
-from pathlib import Path
 
 import pytest
+from testlib.source_files import source_files
 from tests.fakes.whole_api import PASSWORD, SPAN, ok
 from tools.api_description import describe_api
 
-import kilocam.api
 from kilocam.core import format_time, now_us
 from kilocam.fleet import AuditEntry, Role
 from kilocam.fleet.access import BinaryAnswer
@@ -22,10 +21,10 @@ def test_every_action_has_a_sentence():
         for each in describe_api()[1]
         if each.needs is not Role.SITE and (each.method != "GET" or each.gives is BinaryAnswer)
     }
-    for file in Path(kilocam.api.__file__).parent.rglob("*.py"):
+    for file in source_files():
         actions.update(re.findall(r'audit\(\s*(?:\w+,\s+)*"(\w+)"', file.read_text()))
     assert {"watch_live", "open_share_link", "add_camera"} < actions
-    assert actions - SENTENCES.keys() == set(), "add them to api/operations/audit/sentences.py"
+    assert actions - SENTENCES.keys() == set(), "add them to fleet/audit_text/sentences.py"
 
 
 async def read(api, **wanted):
