@@ -5,6 +5,7 @@ A module belongs to the part with the longest name that fits. So `events` is one
 """
 
 import tomllib
+from abc import abstractmethod
 from functools import cache
 from pathlib import Path
 
@@ -32,8 +33,9 @@ def part_of(module: str) -> str:
 
 
 class _FaultListContract(Contract):
+    @abstractmethod
     def find_faults(self, graph: ImportGraph) -> list[str]:
-        raise NotImplementedError
+        """One line for each import that breaks the contract."""
 
     def check(self, graph: ImportGraph, verbose: bool) -> ContractCheck:  # noqa: ARG002
         faults = sorted(self.find_faults(graph))

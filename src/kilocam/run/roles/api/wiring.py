@@ -30,12 +30,8 @@ class ApiWiring:
         stack: AsyncExitStack,
         server: ApiServer,
     ) -> None:
-        self.installation, self.stores, self.stack, self.server = (
-            installation,
-            stores,
-            stack,
-            server,
-        )
+        self.installation, self.stores = installation, stores
+        self.stack, self.server = stack, server
         self.services = _services(installation, stores, server, metrics)
         self.services.limit.share(server.peers, "requests")
         allowed = installation.settings.security.tenant_networks
