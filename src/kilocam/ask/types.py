@@ -4,9 +4,11 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import tzinfo
 from typing import Literal
+from uuid import UUID
 
 from kilocam.alerts.condition import Condition
 from kilocam.ask.public_plan import Plan
+from kilocam.ask.public_results import MAX_TURN_EVENTS, MAX_TURN_LENGTH, Statement, ToolResult, Turn
 from kilocam.core.languages import ENGLISH
 from kilocam.events.reports.story.sentences import StoryClause
 from kilocam.events.types import Event
@@ -24,6 +26,7 @@ class Question:
     plan: Plan | None = None
     previous: Plan | None = None
     """The plan of the answer before."""
+    history: Sequence[Turn] = ()
     zone: tzinfo | None = None
     language: str = ""
     """For a sentence whose language is unclear."""
@@ -41,7 +44,7 @@ class Step:
     """One step towards an answer."""
 
     did: str
-    """The endpoint, or `read`, `wait`, `look`, `model`."""
+    """The endpoint, or `read`, `wait`, `look`, `model`, `tool`."""
     given: Mapping[str, object] = field(default_factory=dict)
     came: str
     """The result in a few words, without text from cameras."""
@@ -159,3 +162,17 @@ class Reply:
     unknown_things: tuple[str, ...] = ()
     """Ids of the cited events that are no matches, but may be: no model could tell what moved."""
     silent_regions: Sequence[str] = ()
+    statements: tuple[Statement, ...] = ()
+    """The checked words of a model, with which `answer` begins."""
+    results: tuple[ToolResult, ...] = ()
+    """Of the tools that a model has called."""
+
+    def as_turn(self, question: str) -> Turn:
+        """What a follow-up needs of it."""
+        ids = dict.fromkeys(UUID(each.event_id) for each in self.citations if each.event_id)
+        return Turn(
+            question=question,
+            answer=self.answer[:MAX_TURN_LENGTH],
+            event_ids=tuple(ids)[:MAX_TURN_EVENTS],
+            used_tools=bool(self.results),
+        )

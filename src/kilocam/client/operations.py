@@ -139,6 +139,7 @@ from kilocam.client.schemas import (
     TimelineOut,
     TimeZoneOut,
     TokenList,
+    Turn,
     UploadLimits,
     UserList,
     UserOut,
@@ -399,6 +400,7 @@ class ClientOperations:
         question: str = ...,
         plan: Plan | None = ...,
         previous: Plan | None = ...,
+        history: list[Turn] = ...,
         language: str = ...,
         last_visit: str | None = ...,
     ) -> AskOut:

@@ -526,6 +526,13 @@ class CreatedAlert(TypedDict):
     rule: str | None
 
 
+class Turn(TypedDict):
+    question: str
+    answer: str
+    event_ids: NotRequired[list[str]]
+    used_tools: NotRequired[bool]
+
+
 class SuggestionOut(TypedDict):
     label: str
     question: str
@@ -583,6 +590,58 @@ class CurrentPictureOut(TypedDict):
     snapshot_url: str
 
 
+class Statement(TypedDict):
+    text: str
+    handles: list[str]
+    read_by: NotRequired[str]
+
+
+class Chip(TypedDict):
+    kind: Literal["time", "cameras", "subject"]
+    text: str
+
+
+class FootageRow(TypedDict):
+    handle: str
+    text: str
+    camera: str
+    start: str
+    end: str
+    event_id: NotRequired[str]
+    clip_url: str
+    snapshot_url: str
+
+
+class CountRow(TypedDict):
+    label: str
+    count: int | None
+
+
+class ProposedClip(TypedDict):
+    camera: str
+    start: str
+    end: str
+
+
+class Proposal(TypedDict):
+    kind: Literal["alert", "clip", "case"]
+    name: str
+    condition: NotRequired[Condition | None]
+    clips: NotRequired[list[ProposedClip]]
+
+
+class ToolResult(TypedDict):
+    handle: str
+    tool: Literal["find", "count", "look", "similar", "status", "propose"]
+    text: str
+    chips: NotRequired[list[Chip]]
+    footage: NotRequired[list[FootageRow]]
+    grouped_by: NotRequired[Literal["", "day", "hour", "weekday", "camera", "class"]]
+    counts: NotRequired[list[CountRow]]
+    read_by: NotRequired[str]
+    proposal: NotRequired[Proposal | None]
+
+
 class AskOut(TypedDict):
     silent_regions: NotRequired[list[str]]
     answer: str
@@ -607,6 +666,9 @@ class AskOut(TypedDict):
     sections: NotRequired[list[SectionOut]]
     pictures: NotRequired[list[CurrentPictureOut]]
     unknown_things: NotRequired[list[str]]
+    statements: NotRequired[list[Statement]]
+    results: NotRequired[list[ToolResult]]
+    history: NotRequired[list[Turn]]
 
 
 class ConditionOut(TypedDict):

@@ -30,6 +30,7 @@ from kilocam.ask import (
 )
 from kilocam.ask.caller_data import CallerData, RequestRules
 from kilocam.ask.plan import TEXT_CLASSES
+from kilocam.ask.public_results import MAX_TURNS, Statement, ToolResult, Turn
 from kilocam.ask.reads.local_reads import Answer, CallerReads, LocalReads, ReadPurpose, UseReads
 from kilocam.core import format_time
 from kilocam.core.languages import ENGLISH, parse_language, use_language
@@ -59,6 +60,9 @@ class AskIn(TypedTimes):
     previous: Annotated[
         Plan | None, Field(description="`plan` of the last answer, for 'and yesterday?'.")
     ] = None
+    history: Annotated[
+        tuple[Turn, ...], Field(max_length=MAX_TURNS, description="`history` of the last answer.")
+    ] = ()
     language: Annotated[
         str,
         Field(
@@ -105,7 +109,7 @@ class StepOut(ApiModel):
     """One step that led to the answer."""
 
     did: Annotated[
-        str, Field(description="Name of an operation, or `read`, `wait`, `look`, `model`.")
+        str, Field(description="Name of an operation, or `read`, `wait`, `look`, `model`, `tool`.")
     ]
     given: dict[str, Any]
     came: Annotated[str, Field(description="Result in a few words.")]
@@ -221,6 +225,11 @@ class AskOut(RegionalAnswer):
         tuple[str, ...],
         Field(description="Ids of cited events that are no matches, but were not identified."),
     ] = ()
+    statements: Annotated[
+        tuple[Statement, ...], Field(description="Of a language model; `answer` begins with them.")
+    ] = ()
+    results: Annotated[tuple[ToolResult, ...], Field(description="Of the model's tools.")] = ()
+    history: Annotated[tuple[Turn, ...], Field(description="Send it with a follow-up.")] = ()
 
 
 class AskEndpoints(EndpointSet):
@@ -252,7 +261,7 @@ class AskEndpoints(EndpointSet):
         steps: list[Step] = []
         zone = given.zone(caller.tenant, self._zone_of)
         with self._own_questions.hold(_name(caller)), self._questions.hold():
-            return _out(await self._reply(caller, given, zone, steps.append), steps, str(zone))
+            return _out(given, await self._reply(caller, given, zone, steps.append), steps, zone)
 
     async def stream(self, caller: Caller, given: AskIn) -> AsyncGenerator[tuple[str, str], None]:
         """Server-sent events: each `step`, then the `answer` or the `problem`; names and JSON."""
@@ -266,7 +275,8 @@ class AskEndpoints(EndpointSet):
                 while (step := await queue.get()) is not None:
                     steps.append(step)
                     yield "step", _step(step).model_dump_json()
-                yield "answer", _out(task.result(), steps, str(zone)).model_dump_json(by_alias=True)
+                answer = _out(given, task.result(), steps, zone)
+                yield "answer", answer.model_dump_json(by_alias=True)
             except Exception as error:  # noqa: BLE001 - it becomes the last event
                 yield "problem", json.dumps(self._rules.problem_of(error).body())
             finally:
@@ -311,6 +321,7 @@ class AskEndpoints(EndpointSet):
             text=given.question,
             plan=given.plan,
             previous=given.previous,
+            history=given.history,
             zone=zone,
             language=_known_language(given.language),
             last_visit_us=given.last_visit,
@@ -347,7 +358,7 @@ def _step(step: Step) -> StepOut:
     return StepOut(did=step.did, given=dict(step.given), came=step.came)
 
 
-def _out(reply: Reply, steps: list[Step], timezone: str) -> AskOut:
+def _out(given: AskIn, reply: Reply, steps: list[Step], zone: tzinfo) -> AskOut:
     return AskOut(
         answer=reply.answer,
         headline=reply.headline,
@@ -374,7 +385,7 @@ def _out(reply: Reply, steps: list[Step], timezone: str) -> AskOut:
         silent_regions=reply.silent_regions,
         refused=reply.refused,
         answered_by=reply.by,
-        timezone=timezone,
+        timezone=str(zone),
         plan=reply.plan,
         plan_words=_shown_words(reply),
         condition=reply.condition,
@@ -392,6 +403,9 @@ def _out(reply: Reply, steps: list[Step], timezone: str) -> AskOut:
             for each in reply.sections
         ),
         pictures=tuple(map(_picture, reply.pictures)),
+        statements=reply.statements,
+        results=reply.results,
+        history=(*given.history, reply.as_turn(given.question))[-MAX_TURNS:],
     )
 
 

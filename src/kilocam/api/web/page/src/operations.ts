@@ -46,6 +46,7 @@ export type PlanPart = { classes?: Array<string>; cameras?: Array<string>; group
 export type RelatedPart = { order: "after" | "before"; within_s?: number; classes: Array<string>; cameras?: Array<string>; zones?: Array<string>; colours?: Array<string>; };
 export type Plan = { classes?: Array<string>; cameras?: Array<string>; groups?: Array<string>; from?: string | null; to?: string | null; intent: "count" | "most at once" | "find" | "any" | "first" | "last" | "when" | "how long" | "which camera" | "colour" | "quote" | "summary" | "coverage" | "cameras" | "event" | "similar" | "alert" | "busiest" | "compare" | "look now"; words?: Array<string>; zones?: Array<string>; hours?: ActiveHours | null; schedule?: WeeklySchedule | null; min_seconds?: number; versus?: PlanPart | null; unit?: "hour" | "day" | "camera"; route?: "" | "after" | "before"; plates?: string; options?: Array<"now" | "present" | "newest" | "newest_first" | "one" | "fewest" | "away" | "unusual" | "asks_who" | "is_name" | "is_foreign">; event?: string | null; cited?: string | null; further?: Condition | null; per?: "" | "hour" | "day" | "camera"; related?: RelatedPart | null; ever?: boolean; action?: boolean; changes?: boolean; language?: string; };
 export type CreatedAlert = { name: string; query: string; condition: Condition; classes: Array<string>; cameras: Array<string>; words: Array<string>; zones: Array<string>; hours: ActiveHours | null; timezone: string; min_seconds: number; description: string; created: string; note?: string; rule: string | null; };
+export type Turn = { question: string; answer: string; event_ids?: Array<string>; used_tools?: boolean; };
 export type SuggestionOut = { label: string; question: string; };
 export type CitationOut = { camera: string; start: string; end: string; event_id: string; clip_url: string; snapshot_url?: string; };
 export type StepOut = { did: string; given: Record<string, unknown>; came: string; };
@@ -54,7 +55,14 @@ export type CoveredOut = { camera: string; start: string; end: string; recorded:
 export type ClauseOut = { text: string; camera: string; at: string; event_id: string; };
 export type SectionOut = { kind: string; text: string; event_ids: Array<string>; stories?: Array<Array<ClauseOut>>; };
 export type CurrentPictureOut = { camera: string; at: string | null; snapshot_url: string; };
-export type AskOut = { silent_regions?: Array<string>; answer: string; headline?: string; doubt?: string; verdict?: "" | "yes" | "no" | "cannot tell"; read_as?: string; suggestions?: Array<SuggestionOut>; citations: Array<CitationOut>; coverage: string; steps: Array<StepOut>; cameras: Array<CoveredOut>; refused: boolean; answered_by: string; timezone: string; plan?: Plan | null; plan_words?: Array<string>; condition?: Condition | null; language?: string; unchecked?: number; missing_model?: string; sections?: Array<SectionOut>; pictures?: Array<CurrentPictureOut>; unknown_things?: Array<string>; };
+export type Statement = { text: string; handles: Array<string>; read_by?: string; };
+export type Chip = { kind: "time" | "cameras" | "subject"; text: string; };
+export type FootageRow = { handle: string; text: string; camera: string; start: string; end: string; event_id?: string; clip_url: string; snapshot_url: string; };
+export type CountRow = { label: string; count: number | null; };
+export type ProposedClip = { camera: string; start: string; end: string; };
+export type Proposal = { kind: "alert" | "clip" | "case"; name: string; condition?: Condition | null; clips?: Array<ProposedClip>; };
+export type ToolResult = { handle: string; tool: "find" | "count" | "look" | "similar" | "status" | "propose"; text: string; chips?: Array<Chip>; footage?: Array<FootageRow>; grouped_by?: "" | "day" | "hour" | "weekday" | "camera" | "class"; counts?: Array<CountRow>; read_by?: string; proposal?: Proposal | null; };
+export type AskOut = { silent_regions?: Array<string>; answer: string; headline?: string; doubt?: string; verdict?: "" | "yes" | "no" | "cannot tell"; read_as?: string; suggestions?: Array<SuggestionOut>; citations: Array<CitationOut>; coverage: string; steps: Array<StepOut>; cameras: Array<CoveredOut>; refused: boolean; answered_by: string; timezone: string; plan?: Plan | null; plan_words?: Array<string>; condition?: Condition | null; language?: string; unchecked?: number; missing_model?: string; sections?: Array<SectionOut>; pictures?: Array<CurrentPictureOut>; unknown_things?: Array<string>; statements?: Array<Statement>; results?: Array<ToolResult>; history?: Array<Turn>; };
 export type ConditionOut = { silent_regions?: Array<string>; condition: Condition; name: string; note: string; };
 export type AuditEntryOut = { at: string; actor: string; actor_name: string; address: string; action: string; camera: string; detail: string; sentence: string; facts: Array<string>; };
 export type AuditList = { items: Array<AuditEntryOut>; next_cursor: string | null; };
@@ -292,7 +300,7 @@ export type Operations = {
   remove_search: [{ name: string; }, null];
   list_alerts: [{ after?: number | null; limit?: number; }, AlertList];
   create_alert: [{ timezone?: string; name: string; plan: Plan; user?: string; }, CreatedAlert];
-  ask: [{ region?: string; timezone?: string; question?: string; plan?: Plan | null; previous?: Plan | null; language?: string; last_visit?: string | null; }, AskOut];
+  ask: [{ region?: string; timezone?: string; question?: string; plan?: Plan | null; previous?: Plan | null; history?: Array<Turn>; language?: string; last_visit?: string | null; }, AskOut];
   read_condition: [{ timezone?: string; text: string; language?: string; }, ConditionOut];
   list_audit_entries: [{ text?: string; from?: string | null; to?: string | null; language?: string; merged?: boolean; cursor?: string | null; limit?: number; }, AuditList];
   export_audit_entries: [{ text?: string; from?: string | null; to?: string | null; language?: string; }, Blob];
