@@ -1,4 +1,7 @@
-"""An OpenAI-compatible endpoint on a real socket that follows a script, good or bad."""
+"""An OpenAI-compatible endpoint on a real socket that follows a script, good or bad.
+
+server.will(calls("count", what="car"), reacts(lambda asked: says(asked.results[-1])))
+"""
 
 import asyncio
 import base64
@@ -6,6 +9,7 @@ import json
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -32,6 +36,19 @@ class Asked:
         assert kind == "data:image/jpeg;base64"
         return base64.b64decode(data, validate=True)
 
+    @property
+    def results(self) -> list[str]:
+        """What the tools have returned so far."""
+        return [each["content"] for each in self.body["messages"] if each["role"] == "tool"]
+
+    @property
+    def tools(self) -> list[str]:
+        """The names of the tools on offer."""
+        return [each["function"]["name"] for each in self.body.get("tools", ())]
+
+
+_ASKED: ContextVar[Asked] = ContextVar("asked")
+
 
 def answers(body: bytes, status: int = 200, headers: str = "", *, of: int | None = None) -> Act:
     """These bytes; `of`: it is promised to be so many."""
@@ -54,6 +71,52 @@ def says(text: object, finish: str = "stop", read_tokens: int | None = None) -> 
     return answers(json.dumps(body).encode())
 
 
+def calls(name: str, /, **arguments: object) -> Act:
+    """A turn that calls one tool."""
+    return calls_all((name, arguments))
+
+
+def calls_all(*wishes: tuple[str, object], tokens: int | None = None) -> Act:
+    """A turn with these names and arguments. A text is sent as it is, so it can be broken JSON."""
+
+    def turn(asked: Asked) -> Act:
+        listed = [
+            {
+                "id": f"call_{len(asked.body['messages'])}_{number}",
+                "type": "function",
+                "function": {"name": name, "arguments": a if isinstance(a, str) else json.dumps(a)},
+            }
+            for number, (name, a) in enumerate(wishes)
+        ]
+        message = {"role": "assistant", "content": None, "tool_calls": listed}
+        choice = {"message": message, "finish_reason": "tool_calls"}
+        usage = {"total_tokens": tokens} if tokens else None
+        return answers(json.dumps({"choices": [choice], "usage": usage}).encode())
+
+    return reacts(turn)
+
+
+def reacts(choose: Callable[[Asked], Act | str]) -> Act:
+    """Whatever a function makes of the request: an act, or a text to say."""
+
+    async def act(writer: asyncio.StreamWriter) -> None:
+        chosen = choose(_ASKED.get())
+        await (says(chosen) if isinstance(chosen, str) else chosen)(writer)
+
+    return act
+
+
+def breaks_off(text: str) -> Act:
+    """A completion whose connection is cut in the middle of its body, after this text."""
+    body = json.dumps({"choices": [{"message": {"content": text}}]}).encode()
+
+    async def act(writer: asyncio.StreamWriter) -> None:
+        await answers(body.removesuffix(b'"}}]}'), of=len(body) + 100)(writer)
+        await hangs_up(writer)
+
+    return act
+
+
 def refuses(why: str, status: int = 400) -> Act:
     """An error as OpenAI words it."""
     return answers(json.dumps({"error": {"message": why, "type": "x"}}).encode(), status)
@@ -61,6 +124,7 @@ def refuses(why: str, status: int = 400) -> Act:
 
 async def hangs_up(writer: asyncio.StreamWriter) -> None:
     """Nothing but the end."""
+    writer.close()
 
 
 async def keeps_silent(writer: asyncio.StreamWriter) -> None:
@@ -94,7 +158,7 @@ class ModelServer:
 
     async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         try:
-            while True:
+            while not writer.is_closing():
                 head = (await reader.readuntil(b"\r\n\r\n")).decode()
                 first, *lines = head.split("\r\n")
                 pairs = (line.partition(": ") for line in lines if line)
@@ -102,9 +166,8 @@ class ModelServer:
                 body = await reader.readexactly(int(headers["content-length"]))
                 self.asked.append(Asked(first.split(" ")[1], headers, json.loads(body), body))
                 act = self.script[0] if len(self.script) == 1 else self.script.popleft()
+                _ASKED.set(self.asked[-1])
                 await act(writer)
-                if act is hangs_up:
-                    return
         except (asyncio.IncompleteReadError, ConnectionError):
             pass
 

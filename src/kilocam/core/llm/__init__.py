@@ -1,6 +1,6 @@
 """Client for language models behind an OpenAI-compatible API.
 
-Owns: the endpoint's address and key, requests with a picture or a text, answers of limited
+Owns: the endpoint's address and key, requests with a picture, a text or tools, answers of limited
 size, and the reasons why a request fails.
 Never does: act on an answer; log an answer; send the key anywhere but to the endpoint.
 Start reading at: `client.py`. Import it by its own name: it loads an HTTP client, which most users

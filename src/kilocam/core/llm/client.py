@@ -6,23 +6,23 @@ the key reaches no other host.
 """
 
 import asyncio
-import json
 import logging
 import ssl
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import nullcontext, suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from typing import Self
 
 import httpx2
 
 from kilocam.core import Clock, SystemClock, parse_retry_after
+from kilocam.core.llm.chat import ChatAnswer, Message, ToolSpec
+from kilocam.core.llm.completion import Completion, parse_completion
 from kilocam.core.llm.dialect import (
     RequestDialect,
-    has_reasoned,
+    is_call_unreadable,
     is_length_reached,
-    message_content,
     refusal_reason,
     strip_reasoning,
 )
@@ -32,10 +32,13 @@ from kilocam.core.llm.health import EndpointHealth
 from kilocam.core.llm.requests import (
     PictureQuestion,
     TextPrompt,
+    build_chat_request,
     build_picture_request,
     build_text_request,
+    estimate_tokens,
     parse_sentence,
 )
+from kilocam.core.llm.tool_calls import parse_turn
 from kilocam.core.llm.yes_no import ANSWER_TOKENS, TOP_TOKENS, parse_yes_no
 from kilocam.core.network.outgoing import (
     create_client_context,
@@ -52,20 +55,7 @@ MAX_ANSWER_BYTES = 256 * 1024
 _MAX_REASON_BYTES = 16 * 1024
 _BUSY_WAITS_US = (500_000, 1_500_000)
 """Before each repetition, if a busy endpoint names no time. Used-up credit looks the same."""
-_LENGTH_FINISHES = ("length", "max_tokens", "model_length")
-
-
-@dataclass(frozen=True, slots=True)
-class _Completion:
-    """One completion of the endpoint; its content is not checked yet."""
-
-    content: object
-    logprobs: object
-    is_truncated: bool
-    """The answer reached its maximum length."""
-    prompt_tokens: int | None
-    has_reasoned: bool = False
-    """The endpoint tells of reasoning beside the content."""
+_BROKEN_FINISHES = ("content_filter", "refusal", "abort", "error")
 
 
 class _Rejected(LlmError):
@@ -179,7 +169,34 @@ class LanguageModel:
             self._dialect.drops_schema = True
             return parse_sentence(self._text(completion))
 
-    def _text(self, completion: _Completion) -> str:
+    async def chat(
+        self, messages: Sequence[Message], tools: Sequence[ToolSpec], max_tokens: int
+    ) -> ChatAnswer:
+        """Return the model's next turn. A call that nobody can read has no arguments.
+
+        Raises:
+            LlmError: there is no usable answer, or it was cut off.
+        """
+        request = build_chat_request(self.endpoint.model, messages, tools, max_tokens)
+        with self._health.watching():
+            try:
+                completion = await self._complete(request)
+            except LlmError as error:
+                if not is_call_unreadable(str(error)):
+                    raise
+                completion = Completion(finish="", message={"tool_calls": [{}]})
+            if completion.is_only_reasoning:
+                raise self._no_answer_error(completion)
+            if completion.is_truncated or completion.finish.startswith(_BROKEN_FINISHES):
+                text = f"broke its answer off ({completion.finish[:40]!r})"
+                raise self._error(LlmFailure.TRUNCATED, text)
+            token_count = completion.token_count or estimate_tokens(request, completion.message)
+            answer = parse_turn(completion, messages, token_count)
+            if not answer.calls:
+                self._text(completion)  # raises if there is none
+            return answer
+
+    def _text(self, completion: Completion) -> str:
         content = completion.content
         if content is not None and not isinstance(content, str):
             raise self._error(LlmFailure.MALFORMED, "answered with something other than text")
@@ -188,7 +205,7 @@ class LanguageModel:
             raise self._no_answer_error(completion)
         return answer
 
-    async def _complete_with_logprobs(self, request: Mapping[str, object]) -> _Completion:
+    async def _complete_with_logprobs(self, request: Mapping[str, object]) -> Completion:
         """They are given up only if the same request then succeeds: a bad picture fails twice."""
         if not (self._dialect.drops_logprobs or self._dialect.uses_reasoning):
             with suppress(_Rejected):
@@ -198,22 +215,24 @@ class LanguageModel:
         self._dialect.drops_logprobs = True
         return completion
 
-    async def _complete(self, request: Mapping[str, object]) -> _Completion:
+    async def _complete(self, request: Mapping[str, object]) -> Completion:
         """Send a request; if reasoning has cut the answer off, send it again with more room."""
-        had_extra_tokens = self._dialect.uses_reasoning
+        had_extra_tokens, max_tokens = self._dialect.uses_reasoning, request["max_tokens"]
+        assert isinstance(max_tokens, int)
         completion = await self._call_patiently(request)
-        if _is_cut_by_reasoning(completion, request) and not had_extra_tokens:
+        if completion.is_cut_by_reasoning(max_tokens) and not had_extra_tokens:
             if not self._dialect.uses_reasoning:
                 _log.info(
                     "%s reasons before it answers, so answers take longer", self.endpoint.label
                 )
             self._dialect.uses_reasoning = True
-            completion = await self._call_patiently(request)
-        if _is_cut_by_reasoning(completion, request):
+            spent_tokens, completion = completion.token_count, await self._call_patiently(request)
+            completion = replace(completion, token_count=completion.token_count + spent_tokens)
+        if completion.is_cut_by_reasoning(max_tokens):
             return replace(completion, content=None)  # a fragment must not pass as an answer
         return completion
 
-    async def _call_patiently(self, request: Mapping[str, object]) -> _Completion:
+    async def _call_patiently(self, request: Mapping[str, object]) -> Completion:
         """Send a request, and again while the endpoint is busy and the patience lasts."""
         until_us, waits_us = self._clock.monotonic_us() + self._patience_us, iter(_BUSY_WAITS_US)
         while True:
@@ -237,7 +256,7 @@ class LanguageModel:
                 self._health.report(error)  # the caller may give up while it waits
             await asyncio.sleep(wait_us / 1e6)
 
-    async def _call(self, request: Mapping[str, object]) -> _Completion:
+    async def _call(self, request: Mapping[str, object]) -> Completion:
         model = self.endpoint.model
         attributes = {"gen_ai.operation.name": "chat", "gen_ai.request.model": model}
         with child_span(f"chat {model}", attributes, calls_out=True):
@@ -246,13 +265,13 @@ class LanguageModel:
             except _Rejected as error:
                 if not is_length_reached(error.reason):
                     raise
-                completion = _Completion(None, None, is_truncated=True, prompt_tokens=None)
+                completion = Completion(finish="length")
             if completion.prompt_tokens is not None:
                 describe_span({"gen_ai.usage.input_tokens": completion.prompt_tokens})
             return completion
 
-    def _no_answer_error(self, completion: _Completion) -> LlmError:
-        if not _only_reasoning(completion):
+    def _no_answer_error(self, completion: Completion) -> LlmError:
+        if not completion.is_only_reasoning:
             return self._error(LlmFailure.EMPTY, "gave an empty answer")
         text = "used its whole answer for reasoning; turn reasoning off, or change llm.model"
         return self._error(LlmFailure.THINKING, text)
@@ -315,29 +334,14 @@ class LanguageModel:
         learnable = reason if status in (400, 422) else ""
         return _Rejected(text, wait_us=wait_us, status=status, reason=learnable)
 
-    def _completion(self, body: bytes) -> _Completion:
-        try:
-            response = json.loads(body)
-            choice = response["choices"][0]
-            message, finish = choice.get("message") or {}, choice.get("finish_reason")
-            usage = response.get("usage") or {}
-            prompt_tokens = usage.get("prompt_tokens")
-        except (ValueError, RecursionError, LookupError, TypeError, AttributeError):
-            message = finish = prompt_tokens = usage = None
-        # Gemini leaves the content out if the answer ends before its text.
-        if not isinstance(message, dict) or not ("content" in message or finish):
-            # OpenRouter sends some errors with status 200.
-            if b'"error"' in body and (reason := refusal_reason(body, self.endpoint.api_key)):
-                raise self._error(LlmFailure.BROKEN, f"failed ({reason})")
-            text = "does not answer like a chat completions API; check llm.base_url"
-            raise self._error(LlmFailure.MALFORMED, text)
-        return _Completion(
-            message_content(message),
-            choice.get("logprobs"),
-            str(finish).lower() in _LENGTH_FINISHES,
-            prompt_tokens if isinstance(prompt_tokens, int) else None,
-            has_reasoned(message, usage),
-        )
+    def _completion(self, body: bytes) -> Completion:
+        if completion := parse_completion(body):
+            return completion
+        # OpenRouter sends some errors with status 200.
+        if b'"error"' in body and (reason := refusal_reason(body, self.endpoint.api_key)):
+            raise self._error(LlmFailure.BROKEN, f"failed ({reason})")
+        text = "does not answer like a chat completions API; check llm.base_url"
+        raise self._error(LlmFailure.MALFORMED, text)
 
     def _unreachable_error(self, text: str, error: Exception) -> LlmError:
         text += describe_proxy(self.endpoint.proxy)
@@ -351,25 +355,6 @@ class LanguageModel:
 
     def _error(self, trouble: LlmFailure, text: str, wait_us: int = 0, status: int = 0) -> LlmError:
         return LlmError(f"{self.endpoint.label} {text}", trouble, wait_us=wait_us, status=status)
-
-
-def _only_reasoning(completion: _Completion) -> bool:
-    """Whether the answer reached its maximum length before its text began."""
-    content = completion.content or ""
-    has_text = isinstance(content, str) and strip_reasoning(content).strip()
-    return completion.is_truncated and not has_text
-
-
-def _is_cut_by_reasoning(completion: _Completion, request: Mapping[str, object]) -> bool:
-    """Whether reasoning took the room of an answer. A model that only talks long is left alone."""
-    content, max_tokens = completion.content or "", request["max_tokens"]
-    if not completion.is_truncated or not isinstance(content, str):
-        return completion.is_truncated
-    assert isinstance(max_tokens, int)
-    text = strip_reasoning(content).strip()
-    # Each token has at least one byte, so a shorter text shows reasoning that nothing names.
-    is_short = len(content.encode(errors="replace")) < max_tokens
-    return completion.has_reasoned or is_short or len(text) <= len(content) / 2
 
 
 async def _read_start(response: httpx2.Response) -> bytes:

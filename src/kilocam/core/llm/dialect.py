@@ -2,12 +2,13 @@
 
 OpenAI's newer models take `max_completion_tokens` instead of `max_tokens`, and no `temperature`.
 Other servers know only the older names. Some models reason before they answer: as text between
-tags, in a field of its own, or hidden.
+tags, in a field of its own, or hidden. Some servers know only a part of JSON Schema.
 """
 
 import json
 import re
 from collections.abc import Mapping
+from typing import Any
 
 _MAX_REASON_LENGTH = 300
 _REASON_KEYS = ("error", "errors", "message", "detail", "msg")
@@ -19,6 +20,13 @@ _REASONING = re.compile(
 _END_OF_REASONING = "</think>"
 _MIN_LENGTH = re.compile(r"max\w*_tokens.*?(?:>=|at least|or equal to) (\d{1,4})\b", re.IGNORECASE)
 _LENGTH_REACHED = re.compile(r"(?:max\w*_tokens|output limit).{0,40} reached", re.IGNORECASE)
+_SCHEMA_REFUSED = re.compile(r"function_?declarations|schema|\btools[.\[]", re.IGNORECASE)
+_PLAIN_KEYWORDS = ("type", "description", "enum", "required")
+_CALL_UNREADABLE = re.compile(
+    r"error parsing tool call"  # Ollama
+    r"|Failed to parse (?:input at pos|tool call arguments)"  # llama.cpp
+    r"|Failed to call a function"  # Groq
+)
 
 
 class RequestDialect:
@@ -28,6 +36,7 @@ class RequestDialect:
         self._renames_length = False
         self._drops_temperature = False
         self._min_length = 0
+        self._simplifies_tools = self._stops_reasoning = False
         self.drops_logprobs = self.drops_schema = False
         """Not every endpoint names these reasons, so they are learnt by a trial."""
         self.uses_reasoning = False
@@ -41,6 +50,11 @@ class RequestDialect:
         if self.uses_reasoning:  # Ollama sends them for each token of the reasoning
             adapted.pop("logprobs", None)
             adapted.pop("top_logprobs", None)
+        if isinstance(tools := adapted.get("tools"), list):
+            if self._simplifies_tools:
+                adapted["tools"] = [_simplify_tool(each["function"]) for each in tools]
+            if self._stops_reasoning:
+                adapted["reasoning_effort"] = "none"
         length = adapted.pop("max_tokens")
         assert isinstance(length, int)
         name = "max_completion_tokens" if self._renames_length else "max_tokens"
@@ -55,6 +69,36 @@ class RequestDialect:
             self._renames_length = True
         elif "temperature" in reason and "temperature" in request:
             self._drops_temperature = True
+        elif "tools with reasoning_effort" in reason:  # OpenAI's newest models
+            self._stops_reasoning = True
+        elif _SCHEMA_REFUSED.search(reason) and "tools" in request:
+            self._simplifies_tools = True
+
+
+def _simplify_tool(function: Mapping[str, Any]) -> dict[str, object]:  # Any: JSON
+    simple = {**function, "parameters": _simplify_schema(function["parameters"])}
+    if not simple["parameters"].get("properties"):  # Gemini refuses an object without them
+        del simple["parameters"]
+    return {"type": "function", "function": simple}
+
+
+def _simplify_schema(schema: Mapping[str, Any]) -> dict[str, object]:  # Any: JSON
+    """Keep the keywords that every server knows, and the first of several types."""
+    choices = schema.get("anyOf") or schema.get("oneOf") or ()
+    schema = {**next((each for each in choices if each.get("type") != "null"), {}), **schema}
+    simple = {key: schema[key] for key in _PLAIN_KEYWORDS if key in schema}
+    if isinstance(types := simple.get("type"), list):
+        simple["type"] = next(each for each in types if each != "null")
+    if "items" in schema:
+        simple["items"] = _simplify_schema(schema["items"])
+    if properties := schema.get("properties"):
+        simple["properties"] = {key: _simplify_schema(each) for key, each in properties.items()}
+    return simple
+
+
+def is_call_unreadable(reason: str) -> bool:
+    """Whether a server has failed because it cannot read the call that its model wrote."""
+    return bool(_CALL_UNREADABLE.search(reason))
 
 
 def is_length_reached(reason: str) -> bool:

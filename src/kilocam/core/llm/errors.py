@@ -6,6 +6,7 @@
 The text has the endpoint's own reason, if it gave one, on one line and without the key.
 """
 
+import re
 from enum import StrEnum
 
 from kilocam.core import KilocamError
@@ -28,12 +29,23 @@ class LlmFailure(StrEnum):
     MALFORMED = "malformed"
     """The answer is not JSON, or does not have the structure of the API."""
     TOO_LONG = "too_long"
+    TRUNCATED = "truncated"
+    """The turn of a conversation ended early: at its maximum length, or by a filter."""
     EMPTY = "empty"
     THINKING = "thinking"
     """The model used the whole length of its answer for reasoning."""
 
 
 _NOT_ASKED = {LlmFailure.UNREACHABLE, LlmFailure.BUSY, LlmFailure.REFUSED, LlmFailure.BROKEN}
+_NO_TOOLS = re.compile(
+    r"--enable-auto-tool-choice"  # vLLM
+    r"|requires --jinja|unsupported param: tools"  # llama.cpp
+    r"|(?:not|n't|no endpoints found that) support (?:tool|function)"  # Ollama, OpenRouter
+    r"|(?:tools|tool.(?:use|calling)|function.calling)\W{1,2}(?:is|are) "  # OpenAI, Gemini
+    r"(?:not (?:supported|enabled)|unsupported)"
+    r"|argument supplied: tools",  # Azure
+    re.IGNORECASE,
+)
 
 
 class LlmError(KilocamError):
@@ -53,3 +65,8 @@ class LlmError(KilocamError):
     def is_charged(self) -> bool:
         """Whether the model may have worked on the request, so that it may cost money."""
         return self.trouble not in _NOT_ASKED
+
+    @property
+    def refuses_tools(self) -> bool:
+        """Whether the server or its model cannot call tools. Other requests may still work."""
+        return self.status >= 400 and bool(_NO_TOOLS.search(str(self)))

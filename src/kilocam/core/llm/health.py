@@ -11,7 +11,7 @@ from kilocam.core.llm.errors import LlmError, LlmFailure
 _VALID_S, _REFUSAL_VALID_S = 3600.0, 86_400.0
 """Requests may be rare, so a failure ends by itself; a wrong key or name rarely does."""
 _MAX_EMPTY_COUNT = 3
-"""One empty answer is about one picture."""
+"""One empty or truncated answer is about one picture or question."""
 _LATE_US = 10_000_000
 """A caller that gives up after this time has waited for an endpoint that is too slow."""
 
@@ -48,9 +48,12 @@ class EndpointHealth:
         self.clear()
 
     def report(self, error: LlmError) -> None:
-        """Show a failure with the endpoint's reason."""
-        self._empty_count += error.trouble is LlmFailure.EMPTY
-        if error.trouble is not LlmFailure.EMPTY or self._empty_count >= _MAX_EMPTY_COUNT:
+        """Show a failure with the endpoint's reason. A model without tools still rewords."""
+        if error.refuses_tools:
+            return
+        is_empty = error.trouble in (LlmFailure.EMPTY, LlmFailure.TRUNCATED)
+        self._empty_count += is_empty
+        if not is_empty or self._empty_count >= _MAX_EMPTY_COUNT:
             valid_s = _REFUSAL_VALID_S if 401 <= error.status <= 404 else _VALID_S
             self._failure.report(f"{error}; kilocam doctor names the remedy", valid_s=valid_s)
             self._reported_us = self._clock.monotonic_us()

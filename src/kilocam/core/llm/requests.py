@@ -1,12 +1,16 @@
-"""Requests for chat completions: about a picture, or about a text."""
+"""Requests for chat completions: about a picture, about a text, or with tools."""
 
 import base64
 import json
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from itertools import chain
 
+from kilocam.core.llm.chat import Message, ToolSpec
+
+_BYTES_PER_TOKEN = 3
+"""Of JSON and of most languages; English prose has 4."""
 _KEY = "sentence"
 _SENTENCE_FORMAT = {"type": "json_schema", "json_schema": {"name": _KEY, "strict": True, "schema": {
     "type": "object", "properties": {_KEY: {"type": "string"}}, "required": [_KEY],
@@ -67,6 +71,20 @@ def build_text_request(
     ]
     request = _request(model, prompt.max_tokens, *messages)
     return request | {"response_format": _SENTENCE_FORMAT} if has_schema else request
+
+
+def build_chat_request(
+    model: str, messages: Sequence[Message], tools: Sequence[ToolSpec], max_tokens: int
+) -> dict[str, object]:
+    """A conversation. OpenAI refuses an empty list of tools; `auto` is everybody's default."""
+    request = _request(model, max_tokens, *map(dict, messages))
+    offered = [{"type": "function", "function": asdict(each)} for each in tools]
+    return request | {"tools": offered} if tools else request
+
+
+def estimate_tokens(*values: object) -> int:
+    """The tokens of requests and answers without pictures, for endpoints that tell no usage."""
+    return len(json.dumps(values, ensure_ascii=False).encode()) // _BYTES_PER_TOKEN
 
 
 def parse_sentence(answer: str) -> str:

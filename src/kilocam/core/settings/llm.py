@@ -66,6 +66,10 @@ class LlmSettings(Section):
     looks_per_question: Annotated[int, Field(ge=0, le=50)] | None = None
     """Pictures that the endpoint may get for one question. Default: 8, or 0 if
     `descriptions_per_day` is 0. `0`: alerts send it no pictures either."""
+    seconds_per_question: Annotated[int, Field(ge=5, le=3600)] = 120
+    """Time for a whole question that goes to the model. Raise it for a model on a CPU."""
+    sends_names: bool = True
+    """`false`: the model gets no names of people and no number plates from Kilocam."""
 
     @model_validator(mode="after")
     def _names_a_model(self) -> Self:
