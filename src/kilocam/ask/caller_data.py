@@ -46,6 +46,7 @@ from kilocam.events.rules.stays import ZoneVisits
 from kilocam.events.visual_search.picture_checks.types import (
     ActionCaption,
     ActionRequest,
+    CameraMoment,
     PictureModels,
     PictureRequest,
     PictureResult,
@@ -348,10 +349,12 @@ class CallerData:
         with self._request(), child_span("check pictures"):
             return await self._reads.check_pictures(request, report)
 
-    async def caption_action(self, event: Event, request: ActionRequest) -> ActionCaption:
-        """What the vision model says that the object of an event is doing."""
+    async def caption_action(
+        self, target: Event | CameraMoment, request: ActionRequest
+    ) -> ActionCaption:
+        """The vision model's answer to an open question."""
         with self._request(), child_span("caption action"):
-            return await self._reads.caption_action(event, request)
+            return await self._reads.caption_action(target, request)
 
     async def recognition_setup(self) -> RecognitionSetup:
         """What the cameras recognise, as far as the caller may know it."""

@@ -6,7 +6,6 @@ Texts from cameras are only quoted. So is a model's sentence about a picture.
 from dataclasses import replace
 from functools import partial
 
-from kilocam.ask.answers.actions import describe_action
 from kilocam.ask.answers.alert_proposals import propose_alert
 from kilocam.ask.answers.blind_times import BLINDING_FAULTS, with_blind_times
 from kilocam.ask.answers.camera_status import answer_camera_status, describe_fault
@@ -16,6 +15,7 @@ from kilocam.ask.answers.conditions import choose_condition_answer, resolve_cond
 from kilocam.ask.answers.counts import is_countable
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.misheard_speech import add_misheard_speech, find_spoken_words
+from kilocam.ask.answers.open_questions import answer_open_question
 from kilocam.ask.answers.pictures import (
     answer_by_pictures,
     can_judge,
@@ -105,7 +105,7 @@ async def _choose_answer(
 
 async def _answer_action(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> Reply:
     if plan.event:
-        return await describe_action(finder, await finder.data.event(plan.event), limit_s)
+        return await answer_open_question(finder, await finder.data.event(plan.event), "", limit_s)
     labels = plan.labels or (() if plan.text else DETECTOR_LABELS)
     plan = plan if plan.description else replace(plan, looks=())
     last = await _answer_events(
@@ -114,7 +114,7 @@ async def _answer_action(finder: EventFinder, plan: QuestionPlan, limit_s: float
     if last.refused or len(last.citations) <= len(last.unknown_things):
         return last
     event = await finder.data.event(last.citations[0].event_id)
-    reply = await describe_action(finder, event, limit_s, facts=last.answer)
+    reply = await answer_open_question(finder, event, "", limit_s, facts=last.answer)
     return replace(
         last,
         answer=reply.answer,

@@ -51,6 +51,7 @@ class ScriptedVision:
     installed: str = "eye"
     parallel_count: int = 1
     is_small: bool = True
+    is_blind: bool = False
     ignores_negations: bool = False
     sentence: object = "The person is walking."
     pictures: list[bytes] = field(default_factory=list)

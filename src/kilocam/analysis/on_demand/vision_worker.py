@@ -27,6 +27,7 @@ class InstalledVisionModel:
 
     parallel_count = 1
     is_small = True
+    is_blind = False
 
     def __init__(self, directory: Path) -> None:
         self._directory = directory

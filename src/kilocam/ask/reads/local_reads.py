@@ -56,6 +56,7 @@ from kilocam.events.visual_search.embeddings.same_object import SameObjects
 from kilocam.events.visual_search.picture_checks.types import (
     ActionCaption,
     ActionRequest,
+    CameraMoment,
     PictureModels,
     PictureRequest,
     PictureResult,
@@ -298,9 +299,11 @@ class LocalReads:
         """What these models say of some events."""
         return await self.sources.pictures.check(self.caller, request, report)
 
-    async def caption_action(self, event: Event, request: ActionRequest) -> ActionCaption:
-        """What the vision model says that the object of an event is doing."""
-        return await self.sources.pictures.caption_action(self.caller, event, request)
+    async def caption_action(
+        self, target: Event | CameraMoment, request: ActionRequest
+    ) -> ActionCaption:
+        """The vision model's answer to an open question."""
+        return await self.sources.pictures.caption_action(self.caller, target, request)
 
     async def look_now(self, camera: str, question: str, limit_s: float) -> tuple[bool | None, int]:
         """A model's answer about the newest picture, None if it is unsure, and the time."""

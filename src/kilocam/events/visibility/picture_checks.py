@@ -4,16 +4,18 @@ import asyncio
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 
-from kilocam.core import MINUTE_US, CameraKey, now_us
+from kilocam.core import CameraKey, now_us
 from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.events import Event
 from kilocam.events.visibility.camera_lookup import CameraLookup, hides_picture
 from kilocam.events.visual_search.picture_checks.interfaces import PermittedPictures
+from kilocam.events.visual_search.picture_checks.open_look import MAX_AGE_US
 from kilocam.events.visual_search.picture_checks.questions import MIN_CONTRAST
 from kilocam.events.visual_search.picture_checks.service import PictureCheckService
 from kilocam.events.visual_search.picture_checks.types import (
     ActionCaption,
     ActionRequest,
+    CameraMoment,
     PictureModels,
     PictureRequest,
     PictureResult,
@@ -22,8 +24,6 @@ from kilocam.events.visual_search.picture_checks.types import (
 from kilocam.fleet.access import Caller, Problem
 from kilocam.media.codecs import ObjectCrop
 from kilocam.recording.playback import UNALTERED_VIEW, Playback, PlaybackError, ViewOptions
-
-_MAX_AGE_US = MINUTE_US
 
 
 class PictureChecks:
@@ -42,7 +42,7 @@ class PictureChecks:
 
     async def keep_loaded(self) -> None:
         """Have the vision model in memory for the next minutes; it does not wait for that."""
-        self._service.vision.keep_loaded()
+        self._service.model.keep_loaded()
 
     async def check(
         self, caller: Caller, request: PictureRequest, report: ReportProgress | None = None
@@ -57,11 +57,11 @@ class PictureChecks:
             return await self._service.check(pictures, request, report)
 
     async def caption_action(
-        self, caller: Caller, event: Event, request: ActionRequest
+        self, caller: Caller, target: Event | CameraMoment, request: ActionRequest
     ) -> ActionCaption:
-        """Let the vision model say what the object of an event is doing; raises like `check`."""
-        async with self._permitted(caller, [event]) as pictures:
-            return await self._service.caption_action(pictures, event, request)
+        """Let the vision model answer an open question; raises like `check`."""
+        async with self._permitted(caller, [target]) as pictures:
+            return await self._service.caption_action(pictures, target, request)
 
     async def check_event(
         self, tenant: str, event: Event, description: str, limit_s: float
@@ -86,7 +86,7 @@ class PictureChecks:
             picture, at_us = await self._playback.crop(key, None, WHOLE_PICTURE, view)
         except PlaybackError:
             picture, at_us = None, 0
-        if picture is None or now_us() - at_us > _MAX_AGE_US:
+        if picture is None or now_us() - at_us > MAX_AGE_US:
             text = f"camera {camera!r} has no picture of the last minute"
             raise Problem(404, "no-footage", text, gaps=[])
         answer = None
@@ -97,9 +97,10 @@ class PictureChecks:
 
     @asynccontextmanager
     async def _permitted(
-        self, caller: Caller, events: Sequence[Event]
+        self, caller: Caller, targets: Sequence[Event | CameraMoment]
     ) -> AsyncIterator[PermittedPictures]:
-        cameras = {event.camera for event in events}
+        cameras = {each.camera for each in targets}
+        events = [each for each in targets if isinstance(each, Event)]
         viewed = [each for each in cameras if not caller.for_camera(each).operates(each)]
         views = await asyncio.gather(*(self._cameras.view(caller, each) for each in viewed))
         masked = {key.camera: view for key, view in views if view.hidden}
@@ -120,9 +121,9 @@ class PictureChecks:
             key, view = CameraKey(tenant, event.camera), views.get(event.id, UNALTERED_VIEW)
             return (await self._playback.crop(key, event.best_us, event.box, view))[0]
 
-        async def scene(camera: str, at_us: int) -> ObjectCrop:
+        async def scene(camera: str, at_us: int | None) -> tuple[ObjectCrop, int]:
             key, view = CameraKey(tenant, camera), masked.get(camera, UNALTERED_VIEW)
-            return (await self._playback.crop(key, at_us, WHOLE_PICTURE, view))[0]
+            return await self._playback.crop(key, at_us, WHOLE_PICTURE, view)
 
         masks = {id_: view.masks for id_, view in views.items()}
         return PermittedPictures(

@@ -19,6 +19,11 @@ class VisionModel(Protocol):
     is_small: bool
     """It writes only English, and about one picture."""
 
+    @property
+    def is_blind(self) -> bool:
+        """Its server has lately said that it takes no pictures."""
+        ...
+
     def name(self) -> str:
         """For users; empty while the model is not installed."""
         ...
@@ -66,8 +71,8 @@ class PermittedPictures:
     tenant: str
     crop: Callable[[Event], Awaitable["ObjectCrop"]]
     """Cuts an event's object out of its best picture; raises `KilocamError` or `OSError`."""
-    scene: Callable[[str, int], Awaitable["ObjectCrop"]]
-    """The same for the whole picture of a camera at a time."""
+    scene: Callable[[str, int | None], Awaitable[tuple["ObjectCrop", int]]]
+    """The same for the whole picture of a camera at a time, or the newest; with its own time."""
     masks: Mapping[str, str] = field(default_factory=dict)
     """By id of the events whose crops may have a hidden part: the name of the masks."""
     masked_cameras: Collection[str] = ()

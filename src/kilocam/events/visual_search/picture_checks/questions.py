@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import Self
 
 from kilocam.core.languages import capitalise
+from kilocam.core.llm.yes_no import ANSWER_TOKENS
 from kilocam.events.search.vocabulary import COLOURS
 from kilocam.events.visual_search.picture_checks.opposites import RIVALS, opposite_description
 
@@ -26,6 +27,8 @@ MIN_OBJECT_PIXELS = 24
 MIN_PIXELS_FOR_ABSENCE = 64
 """A head then has 9 pixels."""
 MIN_CONTRAST = 4.0
+TOKENS_PER_PICTURE = 1_200
+"""An upper estimate: OpenAI's gpt-4o counts 1105 for a picture of six tiles."""
 
 _ANYWHERE = "does the image show"
 _PERSON = "a person"
@@ -117,6 +120,11 @@ class PictureConditions:
             # A model that does not even see the detector's person cannot read this picture.
             return None if self.shown == _PERSON else False
         return True if all(each < MAX_ABSENT for each in absent) else None
+
+
+def estimate_tokens(questions: Sequence[str]) -> int:
+    """What an endpoint counts for one picture, which it gets with each question."""
+    return sum(TOKENS_PER_PICTURE + len(each) // 4 + ANSWER_TOKENS for each in questions)
 
 
 def word_question(text: str) -> str:

@@ -17,12 +17,12 @@ from kilocam.core.llm import LlmError
 from kilocam.events.types import Event
 from kilocam.events.visual_search.embeddings.description_search import TextModel
 from kilocam.events.visual_search.embeddings.on_demand import MAX_UNREADABLE, OnDemandEmbeddings
-from kilocam.events.visual_search.picture_checks.actions import caption_action
 from kilocam.events.visual_search.picture_checks.interfaces import (
     ObjectClassifier,
     PermittedPictures,
     VisionModel,
 )
+from kilocam.events.visual_search.picture_checks.open_look import OpenLook
 from kilocam.events.visual_search.picture_checks.opposites import opposite_question
 from kilocam.events.visual_search.picture_checks.questions import (
     MAX_ABSENT,
@@ -35,6 +35,7 @@ from kilocam.events.visual_search.picture_checks.ranking import EventRanking, Pi
 from kilocam.events.visual_search.picture_checks.types import (
     ActionCaption,
     ActionRequest,
+    CameraMoment,
     PictureModels,
     PictureRequest,
     PictureResult,
@@ -53,7 +54,10 @@ _PictureKey = tuple[str, str, int]
 
 
 class PictureCheckService:
-    """Checks pictures with the models that exist now. No method raises if a model fails."""
+    """Checks pictures with the models that exist now. No method raises if a model fails.
+
+    `fallback` is the built-in model, if `vision` is at an endpoint.
+    """
 
     def __init__(
         self,
@@ -62,19 +66,29 @@ class PictureCheckService:
         missing: OnDemandEmbeddings,
         vision: VisionModel,
         classifier: ObjectClassifier | None = None,
+        *,
+        fallback: VisionModel | None = None,
     ) -> None:
         self._classifier = classifier
         self._database = database
         self._texts = texts
         self._missing = missing
         self.vision = vision
+        self.fallback = fallback
         self._unreadable = Cache[_PictureKey, None](MAX_UNREADABLE)
+
+    @property
+    def model(self) -> VisionModel:
+        """The vision model for yes/no questions: the fallback, if only that one can see."""
+        if self.fallback and (self.vision.is_blind or not self.vision.name()):
+            return self.fallback if self.fallback.name() else self.vision
+        return self.vision
 
     def models(self) -> PictureModels:
         """The models that can judge pictures now."""
         model = self._missing.embedder.description_model()
         judges = model and self._texts.logit_scale(model)
-        return PictureModels(text_image=_name(model) if judges else "", vision=self.vision.name())
+        return PictureModels(text_image=_name(model) if judges else "", vision=self.model.name())
 
     async def check(
         self, pictures: PermittedPictures, request: PictureRequest, report: ReportProgress | None
@@ -85,21 +99,21 @@ class PictureCheckService:
             return PictureResult(unchecked_count=len(request.events), problem=problem)
         read = PictureConditions.parse if request.is_english else PictureConditions
         conditions = replace(read(request.description), is_strict=not request.is_for_alert)
-        ranking = EventRanking(
-            self._database, self._texts, self._missing, pictures, self._classifier
-        )
-        run = _CheckRun(
-            tenant=pictures.tenant,
-            request=request,
-            report=report,
-            unreadable=self._unreadable,
-            ranking=ranking,
-            verdicts=EventVerdicts(self._database, self.vision, pictures, conditions),
-            vision_name=self.vision.name() if request.is_english else "",
-        )
         with suppress(TimeoutError):
             async with asyncio.timeout(request.limit_s):
-                await run.check_events()
+                for model in self._try_models():
+                    run = _CheckRun(
+                        tenant=pictures.tenant,
+                        request=request,
+                        report=report,
+                        unreadable=self._unreadable,
+                        ranking=EventRanking(
+                            self._database, self._texts, self._missing, pictures, self._classifier
+                        ),
+                        verdicts=EventVerdicts(self._database, model, pictures, conditions),
+                        vision_name=model.name() if request.is_english else "",
+                    )
+                    await run.check_events()
         return run.result()
 
     async def check_event(
@@ -109,40 +123,64 @@ class PictureCheckService:
         if not self._can_ask(description):
             return None
         conditions = PictureConditions.parse(description)
-        verdicts = EventVerdicts(self._database, self.vision, pictures, conditions)
-        with suppress(TimeoutError), _noting_failure([]):
+        with suppress(TimeoutError):
             async with asyncio.timeout(limit_s):
-                await verdicts.load([event])
-                for _ in range(_FOOTAGE_ATTEMPTS):
-                    if event.id in verdicts.by_id or await verdicts.look(event, is_urgent=True):
-                        break
-                    await asyncio.sleep(_POLL_S)
+                for model in self._try_models():
+                    verdicts = EventVerdicts(self._database, model, pictures, conditions)
+                    with _noting_failure([]):
+                        await _look_urgently(verdicts, event)
         return verdicts.by_id.get(event.id)
 
     async def ask(self, jpeg: bytes, question: str, limit_s: float) -> bool | None:
         """Answer a question about any picture; None: the model could not tell in time."""
         questions = [word_question(each) for each in (question, opposite_question(question))]
-        if not self._can_ask(question) or self.vision.max_pictures(questions, 0) == 0:
+        if not self._can_ask(question) or self.model.max_pictures(questions, 0) == 0:
             return None
-        with suppress(TimeoutError), _noting_failure([]):
+        with suppress(TimeoutError):
             async with asyncio.timeout(limit_s):
-                return read_answer(*await self.vision.ask(jpeg, questions))
+                for model in self._try_models():
+                    with _noting_failure([]):
+                        return read_answer(*await model.ask(jpeg, questions))
         return None
 
     async def caption_action(
-        self, pictures: PermittedPictures, event: Event, request: ActionRequest
+        self, pictures: PermittedPictures, target: Event | CameraMoment, request: ActionRequest
     ) -> ActionCaption:
-        """Let the vision model say what the object of an event is doing."""
-        if not self.vision.name():
-            return ActionCaption(problem="missing")
-        problems: list[str] = []
-        with suppress(TimeoutError), _noting_failure(problems):
-            async with asyncio.timeout(request.limit_s):
-                return await caption_action(self.vision, pictures, event, request)
-        return ActionCaption(problem="failed" if problems else "late")
+        """Answer an open question; the fallback looks if the endpoint may not or cannot."""
+        caption = ActionCaption(problem="missing")
+        deadline = asyncio.get_running_loop().time() + request.limit_s
+        for model in (self.vision, self.fallback):
+            if model and model.name() and caption.problem in ("missing", "limit", "blind"):
+                caption = await _ask_openly(OpenLook(model, pictures, target, request), deadline)
+        return caption
+
+    def _try_models(self) -> Iterator[VisionModel]:
+        """The present model, and then the fallback if that model has refused pictures."""
+        yield (first := self.model)
+        if first.is_blind and self.model is not first:
+            yield self.model
 
     def _can_ask(self, text: str) -> bool:
-        return len(text) <= MAX_DESCRIPTION_LENGTH and bool(self.vision.name())
+        return len(text) <= MAX_DESCRIPTION_LENGTH and bool(self.model.name())
+
+
+async def _look_urgently(verdicts: EventVerdicts, event: Event) -> None:
+    await verdicts.load([event])
+    for _ in range(_FOOTAGE_ATTEMPTS):
+        if event.id in verdicts.by_id or await verdicts.look(event, is_urgent=True):
+            return
+        await asyncio.sleep(_POLL_S)
+
+
+async def _ask_openly(look: OpenLook, deadline: float) -> ActionCaption:
+    problems: list[str] = []
+    if not look.model.is_blind:
+        with suppress(TimeoutError), _noting_failure(problems):
+            async with asyncio.timeout_at(deadline):
+                return await look.ask()
+    if look.model.is_blind:
+        return ActionCaption(problem="blind")
+    return replace(look.sent, problem="failed" if problems else "late")
 
 
 @dataclass(slots=True, kw_only=True)

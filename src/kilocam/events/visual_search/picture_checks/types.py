@@ -72,13 +72,24 @@ class PictureModels:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ActionRequest:
-    """What is the object of an event doing?"""
+    """An open question about an event or a moment."""
 
     limit_s: float
     language: str
     spent_tokens: int = 0
     sent_count: int = 0
     """Both as in `PictureRequest`."""
+    question: str = ""
+    """In the asker's words. Empty: what is the object of the event doing?"""
+
+
+@dataclass(frozen=True, slots=True)
+class CameraMoment:
+    """A time in the footage of a camera."""
+
+    camera: str
+    at_us: int | None
+    """None: now."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -90,4 +101,11 @@ class ActionCaption:
     model: str = ""
     picture_count: int = 0
     problem: str = ""
-    """The model is `missing`, `outdated`, `late` or has `failed`; a `limit`; a poor `picture`."""
+    """The model is `missing`, `blind`, `outdated`, `late` or has `failed`; a `limit`; a poor
+    `picture`; no `footage` of a moment; a silent or older `region`."""
+    spent_tokens: int = 0
+    """An estimate; 0 for the built-in model."""
+    at_us: int = 0
+    """The time of the main picture; 0 if the model got none."""
+    is_masked: bool = False
+    """The caller has masks at this camera, so what the model misses may be hidden."""

@@ -15,6 +15,7 @@ from kilocam.analysis.on_demand.vision_worker import (
 )
 from kilocam.core import SystemClock
 from kilocam.core.llm import llm_endpoint
+from kilocam.core.settings import LlmSettings
 from kilocam.events import SimilarityIndex
 from kilocam.events.visibility.picture_checks import PictureChecks
 from kilocam.events.visibility.similar_objects import SimilarObjects
@@ -67,25 +68,38 @@ async def picture_searches(
             documents=stores.fleet.documents,
         )
         async with missing.serving(), nearest.copying(), AsyncExitStack() as stack:
-            vision = await _open_vision_model(installation, stack, is_first=is_first)
-            checks = PictureCheckService(database, workers, missing, vision, CropClassifier.load())
+            built_in = await _open_built_in_model(installation, stack, is_first=is_first)
+            endpoint = await _open_endpoint(installation.settings.llm, stack)
+            checks = PictureCheckService(
+                database,
+                workers,
+                missing,
+                endpoint or built_in,
+                CropClassifier.load(),
+                fallback=built_in if endpoint else None,
+            )
             pictures = PictureChecks(checks, stores.cameras, stores.playback)
             yield descriptions, similarity, pictures, workers
 
 
-async def _open_vision_model(
+async def _open_endpoint(settings: LlmSettings, stack: AsyncExitStack) -> VisionModel | None:
+    """The endpoint, if it may get pictures."""
+    if not settings.checks_pictures:
+        return None
+    from kilocam.core.llm.client import LanguageModel  # loads an HTTP client
+    from kilocam.events.visual_search.picture_checks.endpoint_model import EndpointVisionModel
+
+    endpoint = llm_endpoint(settings)
+    _log.info("pictures for questions and alerts are sent to %s", endpoint.label)
+    chat = LanguageModel(endpoint, use="picture checks", patience_s=MAX_CHECK_S - _ANSWER_S)
+    return EndpointVisionModel(await stack.enter_async_context(chat), settings)
+
+
+async def _open_built_in_model(
     installation: Installation, stack: AsyncExitStack, *, is_first: bool
 ) -> VisionModel:
-    """The endpoint if it may get pictures; else the built-in model, whenever it is installed."""
-    settings, data = installation.settings.llm, installation.data
-    if settings.checks_pictures:
-        from kilocam.core.llm.client import LanguageModel  # loads an HTTP client
-        from kilocam.events.visual_search.picture_checks.endpoint_model import EndpointVisionModel
-
-        endpoint = llm_endpoint(settings)
-        _log.info("pictures for questions and alerts are sent to %s", endpoint.label)
-        chat = LanguageModel(endpoint, use="picture checks", patience_s=MAX_CHECK_S - _ANSWER_S)
-        return EndpointVisionModel(await stack.enter_async_context(chat), settings)
+    """It answers whenever it is installed; its worker starts with the first picture."""
+    data = installation.data
     if not is_first:
         return SharedVisionModel(models_directory(), data.vision_socket)
     model = LocalVisionModel(models_directory())

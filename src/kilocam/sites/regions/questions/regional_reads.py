@@ -38,6 +38,7 @@ from kilocam.events.visual_search.embeddings.same_object import SameObjects
 from kilocam.events.visual_search.picture_checks.types import (
     ActionCaption,
     ActionRequest,
+    CameraMoment,
     PictureModels,
     PictureRequest,
     PictureResult,
@@ -333,14 +334,21 @@ class RegionalReads(_ReadsWithSiteSetups):
             return PictureResult(unchecked_count=len(starts))
 
     @override
-    async def caption_action(self, event: Event, request: ActionRequest) -> ActionCaption:
-        if (region := self._inquiry.region_of(event.camera)) is None:
-            return await super().caption_action(event, request)
-        sent = ActionOfEvent(request, {event.id: event.start_us})
+    async def caption_action(
+        self, target: Event | CameraMoment, request: ActionRequest
+    ) -> ActionCaption:
+        if (region := self._inquiry.region_of(target.camera)) is None:
+            return await super().caption_action(target, request)
+        self.caller.for_camera(target.camera)
+        if isinstance(target, Event):
+            sent = ActionOfEvent(request, {target.id: target.start_us})
+        else:
+            sent = ActionOfEvent(request, {}, target)
+        call = self._shared.look if request.question or sent.moment else self._shared.action
         try:
-            return await self._shared.action.at(self.caller, region, sent)
-        except Problem:  # an older region lacks this call
-            return ActionCaption(problem="failed")
+            return await call.at(self.caller, region, sent)
+        except Problem:  # an older region lacks the call
+            return ActionCaption(problem="region")
 
     @override
     async def look_now(self, camera: str, question: str, limit_s: float) -> tuple[bool | None, int]:

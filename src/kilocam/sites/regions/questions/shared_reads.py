@@ -22,6 +22,7 @@ from kilocam.events.rules.stays import Stay
 from kilocam.events.visual_search.picture_checks.types import (
     ActionCaption,
     ActionRequest,
+    CameraMoment,
     PictureModels,
     PictureRequest,
     PictureResult,
@@ -80,10 +81,11 @@ class PicturesToCheck:
 
 @dataclass(frozen=True, slots=True)
 class ActionOfEvent:
-    """A request, and its one event as in `PicturesToCheck`."""
+    """A request, and its one event as in `PicturesToCheck`, or its moment."""
 
     request: ActionRequest
     starts: Annotated[Mapping[str, int], Field(max_length=1)]
+    moment: CameraMoment | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -155,6 +157,10 @@ class SharedReads:
         self.action = share(
             "ask_action", ActionOfEvent, ActionCaption, self._caption, longest_s=ASK_TIMEOUT_S
         )
+        # An older region would ignore question and moment in `ask_action`. It refuses this name.
+        self.look = share(
+            "ask_look", ActionOfEvent, ActionCaption, self._caption, longest_s=ASK_TIMEOUT_S
+        )
         self.look_now = share(
             "ask_now",
             QuestionAboutNow,
@@ -192,11 +198,11 @@ class SharedReads:
         return await self._reads(caller).check_pictures(request, None)
 
     async def _caption(self, caller: Caller, given: ActionOfEvent) -> ActionCaption:
-        events = [each for each in await self._events(caller, given.starts) if each.shows_object]
-        if not events:
+        target = given.moment or next(iter(await self._events(caller, given.starts)), None)
+        if target is None:
             return ActionCaption(problem="picture")
         request = replace(given.request, limit_s=min(given.request.limit_s, ASK_TIMEOUT_S))
-        return await self._reads(caller).caption_action(events[0], request)
+        return await self._reads(caller).caption_action(target, request)
 
     async def _events(self, caller: Caller, starts: Mapping[str, int]) -> Sequence[Event]:
         events = await self.sources.events.events_by_id(caller.tenant, starts)
