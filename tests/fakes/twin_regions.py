@@ -97,7 +97,7 @@ async def twin_regions(postgres, folder, footage):
     with (
         patch.object(picture_searches, "embedding_workers", lambda *_: next(workers)),
         patch.object(
-            picture_searches, "_open_vision_model", AsyncMock(side_effect=visions.values())
+            picture_searches, "_open_built_in_model", AsyncMock(side_effect=visions.values())
         ),
         patch.object(application, "RateLimit", lambda: rate_limit.RateLimit(burst=100_000)),
         patch.object(regions, "SILENT_S", 60),  # a loaded machine is no silent region
