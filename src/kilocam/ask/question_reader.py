@@ -35,7 +35,7 @@ from kilocam.ask.reading.mentions import find_mentions, find_time_words
 from kilocam.ask.reading.rewording import RewordingModel, UnusableRewording, check_support
 from kilocam.ask.reading.sentence_parser import SentenceParser
 from kilocam.ask.reading.small_talk import Message, complete_request, split_message
-from kilocam.ask.reading.unknown_words import has_doubtful_subject
+from kilocam.ask.reading.unknown_words import has_applied_all, has_doubtful_subject
 from kilocam.ask.text_format import format_camera, format_period, join_parts, join_words
 from kilocam.ask.types import Question, Step, Suggestion
 from kilocam.ask.wording.event_text import describe_classes, describe_place, name_class, quote
@@ -63,6 +63,7 @@ class QuestionReader:
         zone_names: the zones of these cameras.
         model: rewords what the grammar does not understand.
         model_s: seconds for that.
+        has_tools: a connected model answers what the grammar does not, so no refusal advises one.
     """
 
     def __init__(
@@ -72,8 +73,10 @@ class QuestionReader:
         zone_names: Sequence[str],
         model: RewordingModel | None,
         model_s: float,
+        *,
+        has_tools: bool = False,
     ) -> None:
-        self._question = question
+        self._question, self._has_tools = question, has_tools
         self._finder = finder
         self._zone_names = zone_names
         self._model, self._model_s = model, model_s
@@ -111,6 +114,8 @@ class QuestionReader:
         """The model of the catalogue that could have done so."""
         self.is_guess = False
         """It is a question in a language that Kilocam lacks, so a search does not answer it."""
+        self.is_whole = False
+        """After `read`: the grammar has read every word, and has neither dropped nor guessed."""
 
     async def read(self) -> QuestionPlan:
         """Return the plan.
@@ -119,6 +124,14 @@ class QuestionReader:
             InvalidEventRequest: there is none; the text says why.
         """
         plan, finder = await self._read(), self._finder
+        self.is_whole = self._question.plan is not None or (
+            self._is_known_language
+            and not (self._remarks or self._sentence.unknown_words or self.note or self.model_name)
+            and not has_doubtful_subject(plan)
+            and has_applied_all(
+                plan, find_mentions(self._sentence.english, self._parser.context).words
+            )
+        )
         if (plan.is_recognised or plan.is_about_sounds) and not finder.setup.has_abilities:
             finder.setup = await finder.data.with_abilities(finder.setup)
         needs_setup = plan.is_recognised or plan.is_name or plan.versus

@@ -20,7 +20,7 @@ from kilocam.core.languages.dictionary import load_dictionary
 from kilocam.core.languages.language_file import language_paths
 from kilocam.events.search import lexicon
 from kilocam.events.search.lexicon import ARTICLES, LINKS, kind_of, singular
-from kilocam.events.search.named_cameras import PLACE_WORDS, is_place
+from kilocam.events.search.named_cameras import CAMERA_MARK, PLACE_WORDS, is_place
 from kilocam.events.search.query_parser import correct_spelling
 from kilocam.events.search.vocabulary import COLOURS, SOUND_WORDS, STOP_WORDS, word_set
 from kilocam.fleet.names.known_names import KnownPeople, name_key
@@ -36,6 +36,14 @@ _NO_DESCRIPTION = word_set("""
     please thanks quick bit exact ballpark figure question favour favor sec good whatever missing
     lost hour minute check status live pull
 """)
+_PLAIN_WORDS = (STOP_WORDS | LINKS | {CAMERA_MARK}) - {"every", "can", "could"} | word_set("""
+    how many number count long often first last latest recent time times colour color busiest
+    quietest hour day per each most more fewer than vs versus compare summary happened anything
+    tell list give about only just here come came visit visited arrive arrived stay stayed
+    he she him them one ones offline online recording working status said say says heard
+""")
+"""The plan or its answer has all that these say."""
+_QUESTION_WORDS = word_set("how what when where which who")
 _LIKE_TIME = re.compile(r"\d{1,2}(?:[a-z]{0,4}|h\d\d)(?:-\d{1,2}[a-z]{0,2})?")
 _MAX_LONE_WORDS = 3
 
@@ -78,6 +86,19 @@ def find_unread_words(plan: QuestionPlan, sentence: TranslatedQuestion) -> list[
         ]
     )
     return unread or _find_foreign_subject(plan, sentence, words)
+
+
+def has_applied_all(plan: QuestionPlan, words: Sequence[str]) -> bool:
+    """Whether a plan has surely applied each word; `words` lack the cameras and the time."""
+    if plan.motion or plan.unseen or plan.is_foreign or plan.is_name or plan.guesses_hours:
+        return False
+    own = [*plan.phrases, plan.plate_words, *plan.further.names, *plan.further.states]
+    own += [each for each in plan.remainder if plan.searches_text or is_known(each)]
+    known = _PLAIN_WORDS.union(split_words(" ".join([*own, plan.further.state_box]).lower()))
+    return plan.intent is Intent.ALERT or (  # its grammar refuses what it cannot apply
+        sum(each in _QUESTION_WORDS for each in words) <= 1
+        and all(each in known or (kind_of(each) and each != "traffic") for each in words)
+    )
 
 
 def has_doubtful_subject(plan: QuestionPlan) -> bool:
