@@ -1,13 +1,15 @@
 """Answers questions in plain words, with citations and with what is missing behind them.
 
-Owns: the grammar that makes a plan of a sentence, running the plan, and the wording of answers.
-Never does: HTTP; SQL; read anything but the data of the caller; let a model word an answer.
+Owns: the grammar that makes a plan of a sentence, running the plan, the wording of answers, and the
+tools and the loop of a connected language model.
+Never does: HTTP; SQL; read anything but the data of the caller; show a model's words unchecked.
 `reads` is the interface to that data; `sites` has its implementation across regions.
-Start reading at: `service.py`, then `question_reader.py` and `planner.py`.
+Start reading at: `service.py`, then `question_reader.py`, `planner.py` and `conversation/loop.py`.
 """
 
 from kilocam.ask.alert_conditions import AlertReading
 from kilocam.ask.caller_data import CallerData, OpenData, ToolRefused, TooManyCalls
+from kilocam.ask.conversation.loop import ConnectedModel
 from kilocam.ask.public_plan import Plan
 from kilocam.ask.reading.rewording import RewordingModel
 from kilocam.ask.reads.types import (
@@ -41,6 +43,7 @@ __all__ = [
     "CameraRule",
     "CameraState",
     "Citation",
+    "ConnectedModel",
     "CoverageGap",
     "CurrentPicture",
     "OpenData",

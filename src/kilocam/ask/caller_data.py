@@ -17,6 +17,7 @@ from kilocam.ask.reads.types import (
     AnalysisCoverage,
     CameraRule,
     CameraState,
+    HealthProblem,
     RecognitionSetup,
     RecordedFootage,
 )
@@ -36,13 +37,13 @@ from kilocam.events import (
     QueryContext,
     RuleHit,
     SearchMatch,
-    SimilarEvent,
 )
 from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.public_event import clip_url, snapshot_url
 from kilocam.events.reports.digest.daily_digest import Digest, EventCounts
 from kilocam.events.reports.story.facts import ObjectPath
 from kilocam.events.rules.stays import ZoneVisits
+from kilocam.events.visual_search.embeddings.same_object import SameObjects
 from kilocam.events.visual_search.picture_checks.types import (
     ActionCaption,
     ActionRequest,
@@ -92,11 +93,13 @@ class RequestRules:
         limit: each read counts as one request.
         problem_of: the problem that a request gets for an error.
         preview: counts an alert's messages in the last week; or in a shorter time, with its start.
+        problems: those of Health that the caller may see.
     """
 
     limit: RateLimit
     problem_of: Callable[[Exception], Problem]
     preview: Callable[[Caller, Condition], Awaitable[tuple[int, int | None]]]
+    problems: Callable[[Caller], Awaitable[Sequence[HealthProblem]]]
 
 
 class CallerData:
@@ -184,11 +187,11 @@ class CallerData:
         with self._read("get_event", {"id": id_}):
             return await self._reads.event(id_)
 
-    async def similar_events(self, id_: str, limit: int) -> Sequence[SimilarEvent]:
+    async def similar_events(self, id_: str, limit: int, wanted: EventFilter) -> SameObjects:
         """Events whose objects look similar, the most similar first."""
         with self._read("list_similar_events", {"id": id_, "limit": limit}) as summary:
-            found = (await find_similar(self._reads, id_, EventFilter(), limit)).found
-            summary.count(found)
+            found = await find_similar(self._reads, id_, wanted, limit)
+            summary.count(found.found)
         return found
 
     async def search(self, query: str, wanted: EventFilter, limit: int) -> Sequence[SearchMatch]:
@@ -215,6 +218,18 @@ class CallerData:
         with self._read("get_footage", given) as summary:
             found = await self._reads.footage(camera, from_us, to_us)
             summary.text = f"{found.share:.1%} recorded, {len(found.gaps)} gaps"
+        return found
+
+    async def oldest_footage(self, added_us: Mapping[str, int]) -> dict[str, int]:
+        """The first moment that still plays, of those cameras that have one since these times."""
+        with self._request():
+            return await self._reads.oldest_footage(added_us)
+
+    async def problems(self) -> Sequence[HealthProblem]:
+        """What is wrong now."""
+        with self._read("get_health", {}) as summary:
+            found = await self._rules.problems(self._caller)
+            summary.count(found)
         return found
 
     async def analysis(self, cameras: Sequence[str], from_us: int) -> Sequence[AnalysisCoverage]:

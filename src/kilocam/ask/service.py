@@ -1,7 +1,7 @@
-"""Answers a question: reads its plan, runs it, and returns both."""
+"""Answers a question: by the grammar if it reads every word, or else by a connected model."""
 
 import asyncio
-from collections.abc import AsyncIterator, Collection
+from collections.abc import AsyncIterator, Collection, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from datetime import UTC, tzinfo
@@ -17,6 +17,8 @@ from kilocam.ask.answers.alert_proposals import read_condition
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.misheard_speech import find_as_speech
 from kilocam.ask.caller_data import MAX_READS, CallerData, OpenData, ToolRefused, TooManyCalls
+from kilocam.ask.conversation.loop import ConnectedModel, Conversation
+from kilocam.ask.conversation.reply import make_reply
 from kilocam.ask.headline import (
     Doubt,
     collect_marks,
@@ -29,6 +31,7 @@ from kilocam.ask.public_plan import to_public
 from kilocam.ask.question_reader import QuestionReader
 from kilocam.ask.reading.rewording import RewordingModel
 from kilocam.ask.text_format import join_parts, use_camera_names, use_timezone, use_zone_titles
+from kilocam.ask.tools import Toolbox
 from kilocam.ask.types import BUILT_IN, Question, Reply, ReportStep, Step
 from kilocam.ask.wording.event_text import (
     english_or,
@@ -36,6 +39,7 @@ from kilocam.ask.wording.event_text import (
 from kilocam.ask.wording.region_text import add_silent_regions
 from kilocam.core import Clock, SystemClock
 from kilocam.core.languages import ENGLISH, current_language, translate, use_language
+from kilocam.core.llm import LlmError
 from kilocam.core.tracing import add_span_event, child_span
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.silent_regions import describe_silent_regions
@@ -45,16 +49,20 @@ ASK_TIMEOUT_S = 60.0
 MODEL_TIMEOUT_S = 20.0
 """Seconds for a model's plan, and again for pictures."""
 AUDIO_RETRY_S = 3.0
+_MAX_READS_WITH_TOOLS = 4 * MAX_READS
+_PICTURE_SHARE = 4
+"""One call of a tool may spend a quarter of the question's time on pictures."""
 
 
 class AskService:
     """Answers questions with the data that a caller may see.
 
     Args:
-        model: rewords what the grammar does not understand.
+        model: rewords what the grammar does not understand, unless `connected` answers it.
+        connected: answers that with tools.
         clock, zone: define what "today" is, unless a question has a zone of its own.
         language: of answers, if neither the sentence nor the client tells.
-        limit_s, model_s: seconds for the whole answer, and for each model's part.
+        limit_s, model_s: seconds for an answer of the grammar, and for each model's part.
         hearing_s: seconds between checks whether late sound is analysed.
     """
 
@@ -63,13 +71,14 @@ class AskService:
         model: RewordingModel | None = None,
         clock: Clock | None = None,
         *,
+        connected: ConnectedModel | None = None,
         zone: tzinfo = UTC,
         language: str = ENGLISH,
         limit_s: float = ASK_TIMEOUT_S,
         model_s: float = MODEL_TIMEOUT_S,
         hearing_s: float = AUDIO_RETRY_S,
     ) -> None:
-        self._model = model
+        self._model, self._connected = model, connected
         self._clock = clock or SystemClock()
         self.zone = zone
         self._language = language
@@ -95,9 +104,12 @@ class AskService:
             add_span_event("step", {"kilocam.step": step.did})
             report_step(step)
 
-        data = open_data(report, MAX_READS)
+        connected = self._connected if question.plan is None else None
+        data = open_data(report, _MAX_READS_WITH_TOOLS if connected else MAX_READS)
 
         def finish(reply: Reply) -> Reply:
+            if reply.results:
+                return reply
             silent = data.silent_regions()
             return divide_reply(
                 add_silent_regions(reply, silent, without_plates) if silent else reply
@@ -105,12 +117,17 @@ class AskService:
 
         try:
             with child_span("answer question"), collect_marks():
-                async with (
-                    asyncio.timeout(self._limit_s),
-                    self._open(question, data, report) as (reader, finder),
-                ):
-                    language = reader.language
-                    return finish(await self._answer(question, reader, finder))
+                async with asyncio.timeout(self._limit_s + (connected.limit_s if connected else 0)):
+                    if connected:
+                        async with self._open(question, data, report, has_tools=True) as opened:
+                            language = opened[0].language
+                            if reply := await self._answer_with_tools(question, *opened, connected):
+                                return finish(reply)
+                    async with self._open(question, data, report) as (reader, finder):
+                        language = reader.language
+                        return finish(
+                            await self._answer(question, await _read(reader), reader, finder)
+                        )
         except (TimeoutError, TooManyCalls):
             with use_language(language):
                 reply = _refusal(
@@ -150,12 +167,19 @@ class AskService:
             return condition_of_words(words, question.text)
 
     @asynccontextmanager
-    async def _open(
+    async def open_tools(self, question: Question, open_data: OpenData) -> AsyncIterator[Toolbox]:
+        """The tools for a model that runs elsewhere; they write English."""
+        data = open_data(_ignore, MAX_READS)
+        async with self._open_finder(question, data, _ignore) as (finder, _):
+            with use_language(ENGLISH):
+                yield Toolbox(finder, self._model_s, is_lasting=True)
+
+    @asynccontextmanager
+    async def _open_finder(
         self, question: Question, data: CallerData, report: ReportStep
-    ) -> AsyncIterator[tuple[QuestionReader, EventFinder]]:
-        """Within this, texts have the question's language, time zone and names of cameras."""
+    ) -> AsyncIterator[tuple[EventFinder, Sequence[str]]]:
+        """Within this, texts have the question's time zone, and the names of cameras and zones."""
         now_us, zone = self._clock.wall_us(), question.zone or self.zone
-        question = replace(question, language=question.language or self._language)
         finder = EventFinder(
             data,
             await data.cameras(),
@@ -166,27 +190,66 @@ class AskService:
             setup=await data.recognition_setup(),
         )
         zones = await data.zone_names()
-        reader = await asyncio.to_thread(
-            QuestionReader, question, finder, zones, self._model, self._model_s
-        )
-        with (
-            use_timezone(zone, now_us),
-            use_camera_names(finder.cameras),
-            use_zone_titles(zones),
-            use_language(reader.language),
-        ):
-            yield reader, finder
+        with use_timezone(zone, now_us), use_camera_names(finder.cameras), use_zone_titles(zones):
+            yield finder, zones
+
+    @asynccontextmanager
+    async def _open(
+        self, question: Question, data: CallerData, report: ReportStep, *, has_tools: bool = False
+    ) -> AsyncIterator[tuple[QuestionReader, EventFinder]]:
+        """Within this, texts also have the question's language."""
+        question = replace(question, language=question.language or self._language)
+        keeps_names = self._connected and not self._connected.sends_names
+        model = None if has_tools or keeps_names else self._model
+        async with self._open_finder(question, data, report) as (finder, zones):
+            reader = await asyncio.to_thread(
+                QuestionReader, question, finder, zones, model, self._model_s, has_tools=has_tools
+            )
+            with use_language(reader.language):
+                yield reader, finder
+
+    async def _answer_with_tools(
+        self, question: Question, reader: QuestionReader, finder: EventFinder, model: ConnectedModel
+    ) -> Reply | None:
+        """None if the model's server refuses tools; it may still reword the question."""
+        reading = await _read(reader)
+        plan = reading if isinstance(reading, QuestionPlan) else None
+        # A plan holds only a part of what a model has answered before.
+        continues = bool(question.history) and question.history[-1].used_tools
+        own = None
+        if plan is None or (reader.is_whole and not continues):
+            own = await self._answer(question, reading, reader, finder)
+            if not (own.refused or (plan and plan.unusual)):
+                return own
+        toolbox = Toolbox(finder, max(self._model_s, model.limit_s / _PICTURE_SHARE))
+        conversation = Conversation(model, toolbox, question)
+        if statements := await conversation.run():
+            return make_reply(toolbox, statements, model.chat.name())
+        error = conversation.error
+        if isinstance(error, LlmError) and error.refuses_tools:
+            return None
+        if toolbox.results and (plan is None or plan.is_foreign or continues):
+            return make_reply(toolbox, (), model.chat.name())
+        own = own or await self._answer(question, reading, reader, finder)
+        if toolbox.results and own.refused:
+            return make_reply(toolbox, (), model.chat.name())
+        note = translate("The language model gave no answer that I could check.")
+        if error:
+            note = translate("The language model gave no answer. Try again, or look at Health.")
+        return replace(own, answer=join_parts(own.answer, note))
 
     async def _answer(
-        self, question: Question, reader: QuestionReader, finder: EventFinder
+        self,
+        question: Question,
+        plan: QuestionPlan | InvalidEventRequest,
+        reader: QuestionReader,
+        finder: EventFinder,
     ) -> Reply:
-        try:
-            plan = await reader.read()
-        except InvalidEventRequest as error:
+        if isinstance(plan, InvalidEventRequest):
             is_search = not (reader.is_request or "?" in question.text)
             if is_search and (heard := await find_as_speech(finder, question.text)):
                 return heard
-            text, suggestions = await reader.explain(error)
+            text, suggestions = await reader.explain(plan)
             return replace(
                 _refusal(text), suggestions=tuple(suggestions), missing_model=reader.missing_model
             )
@@ -225,6 +288,13 @@ class AskService:
         return replace(
             reply, answer=text, plan=public, language=language, unchecked=finder.unchecked_count
         )
+
+
+async def _read(reader: QuestionReader) -> QuestionPlan | InvalidEventRequest:
+    try:
+        return await reader.read()
+    except InvalidEventRequest as error:
+        return error
 
 
 def _advise(reply: Reply, finder: EventFinder) -> str:

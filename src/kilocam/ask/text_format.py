@@ -182,9 +182,14 @@ def describe_hours(times: ActiveTimes) -> str:
     return "; ".join(map(_describe_range, ranges_of(times)))
 
 
+def format_weekday(day: int) -> str:
+    """Name a day of the week; 0 is Monday."""
+    return translate(_WEEKDAYS[day])
+
+
 def _describe_range(hours: WeeklyRange) -> str:
     days, parts = sorted(set(hours.days)), []
-    names = [translate(_WEEKDAYS[day]) for day in days]
+    names = list(map(format_weekday, days))
     if len(days) < len(_WEEKDAYS):
         is_run = len(days) > 2 and days[-1] - days[0] == len(days) - 1
         parts.append(

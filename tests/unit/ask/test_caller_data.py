@@ -25,7 +25,9 @@ def bound(sources=None, limit=None, max_reads=80):
         tenant="default", role=Role.VIEWER, subject="user/test", cameras=frozenset({"gate"})
     )
     reads = LocalReads(sources or AsyncMock(), Caller(tenant="default", principal=who))
-    rules = RequestRules(limit or RateLimit(), ProblemTranslator(PROBLEMS).problem, AsyncMock())
+    rules = RequestRules(
+        limit or RateLimit(), ProblemTranslator(PROBLEMS).problem, AsyncMock(), AsyncMock()
+    )
     return CallerData(reads, rules, lambda _: None, max_reads)
 
 

@@ -241,7 +241,7 @@ def _divide_period(finder: EventFinder, plan: QuestionPlan) -> tuple[QuestionPla
         day = _local(finder.now_us, finder.zone).date() - timedelta(days=back)
         plan = replace(plan, from_us=local_time_us(day, 0, finder.zone), to_us=finder.now_us)
     from_us, to_us = finder.search_range(plan)
-    return plan, _split_time(from_us or 0, min(to_us, finder.now_us), plan.unit, finder.zone)
+    return plan, split_time(from_us or 0, min(to_us, finder.now_us), plan.unit, finder.zone)
 
 
 def _watched_parts(
@@ -278,7 +278,7 @@ def _name_part(key: tuple[str, int], bounds: Sequence[int], plan: QuestionPlan, 
     return format_period(*span, now_us) if plan.unit == "day" else format_range(*span)
 
 
-def _split_time(from_us: int, to_us: int, unit: str, zone: tzinfo) -> list[int]:
+def split_time(from_us: int, to_us: int, unit: str, zone: tzinfo) -> list[int]:
     """Return the start, the starts of the local hours or days after it, and the end."""
     if unit == "camera":
         return [from_us, to_us]

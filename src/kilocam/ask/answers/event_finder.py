@@ -3,10 +3,10 @@
 Text and names from cameras never decide what is searched: events are selected by their fields.
 """
 
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 from datetime import tzinfo
-from functools import cached_property
+from functools import cached_property, partial
 
 from kilocam.ask.answers.condition_checks import ConditionChecks
 from kilocam.ask.caller_data import CallerData
@@ -102,10 +102,11 @@ class EventFinder:
         """Whether a region of the question has not answered."""
         return bool(self.data.silent_regions())
 
-    async def find(self, plan: QuestionPlan) -> PlanResult:
+    async def find(self, plan: QuestionPlan, *, is_one_page: bool = False) -> PlanResult:
         """Return the events whose fields and texts match a plan, still without coverage."""
         from_us, to_us = self.search_range(plan)
-        events, has_all, unanalysed = await self._find_events_after_audio(plan, from_us, to_us)
+        find = partial(self._find_events, plan, from_us, to_us, is_one_page=is_one_page)
+        events, has_all, unanalysed = await self._find_after_audio(plan, from_us, to_us, find)
         is_heard = AUDIO_CLASSES & set(plan.labels)
         analysed_us = audio_analysed_until(unanalysed, to_us) if is_heard else to_us
         when = format_period(from_us, analysed_us, self.now_us)
@@ -201,8 +202,12 @@ class EventFinder:
         )
         return from_us, self.now_us if plan.to_us is None else plan.to_us
 
-    async def _find_events_after_audio(
-        self, plan: QuestionPlan, from_us: int | None, to_us: int
+    async def _find_after_audio(
+        self,
+        plan: QuestionPlan,
+        from_us: int | None,
+        to_us: int,
+        find: Callable[[], Awaitable[tuple[list[Event], bool]]],
     ) -> tuple[list[Event], bool, Sequence[UnanalysedAudio]]:
         """Return the events, whether these are all, and the sound that was not analysed by then.
 
@@ -215,13 +220,13 @@ class EventFinder:
             unanalysed_audio = await find_unanalysed_audio(
                 self.data, cameras, start_us, min(to_us, self.now_us)
             )
-        events, has_all = await self._find_events(plan, from_us, to_us)
+        events, has_all = await find()
         if late := self._pending_audio(plan, events, unanalysed_audio):
             self.report_step(
                 Step(did="wait", came="sound is not analysed yet: waiting some seconds")
             )
             unanalysed_audio = await wait_for_audio_analysis(self.data, late, self._audio_retry_s)
-            events, has_all = await self._find_events(plan, from_us, to_us)
+            events, has_all = await find()
             still_late = self._pending_audio(plan, events, unanalysed_audio)
             self.awaits_audio = bool(events) and any(
                 each.duration_us > LIVE_LAG_US for each in still_late
@@ -246,7 +251,7 @@ class EventFinder:
         return pending_audio(unanalysed_audio, after_us, self.now_us)
 
     async def _find_events(
-        self, plan: QuestionPlan, from_us: int | None, to_us: int
+        self, plan: QuestionPlan, from_us: int | None, to_us: int, *, is_one_page: bool = False
     ) -> tuple[list[Event], bool]:
         wanted = EventFilter(
             cameras=plan.cameras,
@@ -260,8 +265,9 @@ class EventFinder:
         if plan.now and from_us is not None:
             wanted = replace(wanted, from_us=from_us - STILL_EXTRA_US)
         is_filtered = plan.filters_after_reading or plan.has_conditions
+        is_one_page = is_one_page or (from_us is None and not is_filtered)
         parts = [
-            await self.data.events(each, newest_only=from_us is None and not is_filtered)
+            await self.data.events(each, newest_only=is_one_page)
             for each in (list_filters(plan, wanted, self.setup) if plan.is_recognised else [wanted])
         ]
         found, has_all = [e for part, _ in parts for e in part], all(whole for _, whole in parts)

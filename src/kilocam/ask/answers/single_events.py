@@ -23,7 +23,7 @@ from kilocam.ask.wording.event_text import describe_event, describe_object, quot
 from kilocam.core.languages import ENGLISH, capitalise, translate
 from kilocam.events.kinds.model_states import VISION_MODEL
 from kilocam.events.search.query_parser import stored_labels
-from kilocam.events.types import Event
+from kilocam.events.types import Event, EventFilter
 
 
 async def answer_about_event(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> Reply:
@@ -133,7 +133,7 @@ async def _check_picture(
 
 
 async def _find_similar(finder: EventFinder, plan: QuestionPlan) -> tuple[str, list[Event]]:
-    found = await finder.data.similar_events(plan.event, MAX_CITATIONS)
+    found = (await finder.data.similar_events(plan.event, MAX_CITATIONS, EventFilter())).found
     listed = "; ".join(
         f"{describe_object(e.event)}, {format_clock(e.event.start_us)} ({e.likeness:.2f})"
         for e in found

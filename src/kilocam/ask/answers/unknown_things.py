@@ -27,7 +27,7 @@ async def add_unknown_things(
     They matter if the reply denies something: a class, a later or earlier event, or presence now.
     `cleared` has the ids of those whose pictures show something else.
     """
-    labels = _vague_labels(found.plan)
+    labels = vague_labels(found.plan)
     if reply.refused or not labels or not (doubted := _doubted_time(found)):
         return reply
     plan = QuestionPlan(
@@ -67,7 +67,7 @@ async def add_unknown_things(
     )
 
 
-def _vague_labels(plan: QuestionPlan) -> tuple[str, ...]:
+def vague_labels(plan: QuestionPlan) -> tuple[str, ...]:
     """The labels that the plan does not find, but under which its objects may be stored."""
     wanted = set(stored_labels(plan.labels))
     if wanted.isdisjoint(KIND_OF.keys() - {UNKNOWN}):

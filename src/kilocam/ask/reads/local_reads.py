@@ -21,7 +21,7 @@ from kilocam.ask.reads.types import (
     RecognitionSetup,
     RecordedFootage,
 )
-from kilocam.core import CameraKey, GapCause, Span, now_us
+from kilocam.core import DAY_US, CameraKey, Gap, GapCause, Span, now_us
 from kilocam.core.types.camera_rules import KINDS, KINDS_WITHOUT_HITS
 from kilocam.core.types.reported_status import CameraStatusSource
 from kilocam.events import (
@@ -65,6 +65,9 @@ from kilocam.events.visual_search.picture_checks.types import (
 from kilocam.fleet import CameraRuleStore, CameraZone, Fleet, FleetNotFound, load_rule_titles
 from kilocam.fleet.access import Caller
 from kilocam.recording.playback import Playback
+
+_OLDEST_STEP_US = 30 * DAY_US
+"""A time without footage costs little to read, so the search goes forward in long steps."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -223,6 +226,20 @@ class LocalReads:
         # Expired footage was analysed, and had no events.
         gaps = tuple(gap for gap in found.gaps if gap.cause is not GapCause.EXPIRED)
         return RecordedFootage(share=round(found.coverage, 6), gaps=gaps, away=found.away)
+
+    async def oldest_footage(self, added_us: Mapping[str, int]) -> dict[str, int]:
+        """The first moment with footage of some cameras, from these times on."""
+        oldest = {}
+        for camera, first_us in added_us.items():
+            self.caller.for_camera(camera)
+            key = CameraKey(self._tenant, camera)
+            for from_us in range(first_us, now_us(), _OLDEST_STEP_US):
+                found = await self.sources.playback.footage(key, from_us, from_us + _OLDEST_STEP_US)
+                stored: list[Span | Gap] = [*found.ranges, *found.at_site, *found.away]
+                if stored:
+                    oldest[camera] = min(each.start_us for each in stored)
+                    break
+        return oldest
 
     async def analysis(self, cameras: Sequence[str], from_us: int) -> list[AnalysisCoverage]:
         """What was analysed of these cameras, from a time up to now."""

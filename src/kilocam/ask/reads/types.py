@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
+from typing import Protocol
 
 from kilocam.alerts.abilities import CameraAbility
 from kilocam.core import Gap, Span
@@ -77,6 +78,18 @@ class CameraRule:
     name: str
     kind: str
     title: str = ""
+
+
+class HealthProblem(Protocol):
+    """A finding of Health, without its details: they can have addresses."""
+
+    @property
+    def kind(self) -> str:
+        """Such as `offline`."""
+
+    @property
+    def camera(self) -> str:
+        """Empty for a problem of the installation."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -2,7 +2,7 @@
 
 import asyncio
 import json
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Mapping
 from contextlib import suppress
 from dataclasses import asdict, replace
 from datetime import tzinfo
@@ -32,6 +32,7 @@ from kilocam.ask.caller_data import CallerData, RequestRules
 from kilocam.ask.plan import TEXT_CLASSES
 from kilocam.ask.public_results import MAX_TURNS, Statement, ToolResult, Turn
 from kilocam.ask.reads.local_reads import Answer, CallerReads, LocalReads, ReadPurpose, UseReads
+from kilocam.ask.tools import ToolOutput
 from kilocam.core import format_time
 from kilocam.core.languages import ENGLISH, parse_language, use_language
 from kilocam.core.types.api_model import ApiModel, Moment
@@ -313,6 +314,30 @@ class AskEndpoints(EndpointSet):
                 question, partial(CallerData, reads, self._rules)
             ),
         )
+
+    async def call_tool(
+        self, caller: Caller, name: str, arguments: Mapping[str, object]
+    ) -> ToolOutput:
+        """Run one of the tools of language models for a model outside."""
+        question = Question(zone=self._zone_of(caller.tenant))
+
+        async def call(reads: LocalReads) -> ToolOutput:
+            data = partial(CallerData, reads, self._rules)
+            async with self._asking.open_tools(question, data) as toolbox:
+                return await toolbox.call(name, arguments)
+
+        return await self._inquire(caller, json.dumps([name, arguments])[:500], call)
+
+    async def describe_setting(self, caller: Caller) -> str:
+        """Tell such a model the present time and the caller's cameras."""
+        question = Question(zone=self._zone_of(caller.tenant))
+
+        async def describe(reads: LocalReads) -> str:
+            data = partial(CallerData, reads, self._rules)
+            async with self._asking.open_tools(question, data) as toolbox:
+                return f"{toolbox.describe_time()} {toolbox.describe_cameras()}"
+
+        return await self._reads.run(caller, describe)
 
     async def _reply(
         self, caller: Caller, given: AskIn, zone: tzinfo, report_step: ReportStep

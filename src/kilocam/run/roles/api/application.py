@@ -102,7 +102,7 @@ async def build_application(
         installation.data.https,
         shares_port=installation.limits.api_processes > 1,
     )
-    models, questions = await _open_models(wiring), await open_questions(wiring, notifying)
+    models = await _open_models(wiring)
     overview = build_health(
         installation,
         stores,
@@ -112,6 +112,7 @@ async def build_application(
         efforts=server.efforts,
         clock=SystemClock(),
     )
+    questions = await open_questions(wiring, notifying, overview)
     on_people, site_people = await people_endpoints(
         installation.keyring, stores, notifying.service.rules, stack
     )

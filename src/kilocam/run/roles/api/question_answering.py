@@ -11,7 +11,7 @@ from kilocam.analysis.enrichments.language.types import LanguageTask
 from kilocam.analysis.errors import AnalysisError
 from kilocam.analysis.models.manifest import is_installed, models_directory
 from kilocam.analysis.on_demand.model_worker import IDLE_S, ModelWorker, call_worker, share_worker
-from kilocam.ask import AskService, RewordingModel
+from kilocam.ask import AskService, ConnectedModel, RewordingModel
 from kilocam.ask.service import MODEL_TIMEOUT_S
 from kilocam.core.llm import LlmError, LlmFailure, TextPrompt, llm_endpoint
 from kilocam.core.network.stream_server import StreamServer
@@ -69,11 +69,12 @@ async def question_service(
     """The question service of one API process; its worker or connections end with it."""
     site = installation.settings.site
     async with AsyncExitStack() as stack:
+        connected = None
         if installation.settings.llm.answers:
-            model = await _open_endpoint(installation.settings.llm, stack)
+            model, connected = await _open_endpoint(installation.settings.llm, stack)
         else:
             model = await _open_built_in(installation, stack, is_first=is_first)
-        yield AskService(model, zone=site.zone, language=site.language)
+        yield AskService(model, connected=connected, zone=site.zone, language=site.language)
 
 
 async def _open_built_in(
@@ -88,7 +89,9 @@ async def _open_built_in(
     return RewordingModel(chat)
 
 
-async def _open_endpoint(settings: LlmSettings, stack: AsyncExitStack) -> RewordingModel:
+async def _open_endpoint(
+    settings: LlmSettings, stack: AsyncExitStack
+) -> tuple[RewordingModel, ConnectedModel]:
     from kilocam.core.llm.client import LanguageModel  # loads an HTTP client
 
     endpoint = llm_endpoint(settings)
@@ -96,5 +99,8 @@ async def _open_endpoint(settings: LlmSettings, stack: AsyncExitStack) -> Reword
     if endpoint.is_unencrypted:
         sent = "questions and pictures" if settings.looks else "questions"
         _log.warning("%s are sent to %s unencrypted; use https", sent, endpoint.label)
-    chat = LanguageModel(endpoint, use="questions", patience_s=MODEL_TIMEOUT_S / 2)
-    return RewordingModel(await stack.enter_async_context(chat), settings.tokens_per_question)
+    tokens, limit_s = settings.tokens_per_question, settings.seconds_per_question
+    chat = await stack.enter_async_context(
+        LanguageModel(endpoint, limit_s=limit_s, use="questions", patience_s=MODEL_TIMEOUT_S / 2)
+    )
+    return RewordingModel(chat, tokens), ConnectedModel(chat, tokens, limit_s, settings.sends_names)

@@ -1,7 +1,9 @@
 """Wires a caller's reads, and the models that searches and questions use."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 
+from kilocam.alerts.health.service import HealthService
 from kilocam.alerts.notifications.rules import RuleConditions
 from kilocam.analysis.on_demand.embedding_workers import EmbeddingWorkers
 from kilocam.api.app import PROBLEMS
@@ -10,6 +12,7 @@ from kilocam.api.endpoints.system.models import ModelEndpoints
 from kilocam.api.problems import ProblemTranslator
 from kilocam.ask.caller_data import RequestRules
 from kilocam.ask.reads.local_reads import CallerReads, ReadSources
+from kilocam.ask.reads.types import HealthProblem
 from kilocam.core import SystemClock
 from kilocam.events import (
     BackfillRequestStore,
@@ -21,6 +24,7 @@ from kilocam.events.reports.digest.daily_digest import DigestService
 from kilocam.events.reports.digest.digest_cache import DigestCache
 from kilocam.events.reports.story.facts import PathStore
 from kilocam.fleet import load_camera_rules
+from kilocam.fleet.access import Caller
 from kilocam.run.roles.api.notifying import Notifying
 from kilocam.run.roles.api.picture_searches import picture_searches
 from kilocam.run.roles.api.question_answering import question_service
@@ -39,7 +43,9 @@ class Questions:
     asking: AskEndpoints
 
 
-async def open_questions(wiring: ApiWiring, notifying: Notifying) -> Questions:
+async def open_questions(
+    wiring: ApiWiring, notifying: Notifying, health: HealthService
+) -> Questions:
     """The workers of the models start when they are first needed."""
     installation, stores = wiring.installation, wiring.stores
     database, fleet, cameras = stores.database, stores.fleet, stores.cameras
@@ -72,12 +78,17 @@ async def open_questions(wiring: ApiWiring, notifying: Notifying) -> Questions:
     )
     across_sites = RegionalReadsOpener(stores.regions, sources, stores.state_boxes)
     reads = CallerReads(sources, stores.site_links.directory.sites, across_sites)
+
+    async def list_problems(caller: Caller) -> Sequence[HealthProblem]:
+        return (await health.overview(caller)).problems
+
     request_rules = RequestRules(
         wiring.services.limit,
         ProblemTranslator(PROBLEMS).problem,
         lambda caller, alert: notifying.rules.preview(
             caller, RuleConditions(name="preview", **dict(alert))
         ),
+        list_problems,
     )
     asking = AskEndpoints(answers, reads, request_rules, stores.users.zone)
     return Questions(reads, sources, workers, models, asking)

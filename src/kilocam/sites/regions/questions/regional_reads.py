@@ -1,7 +1,7 @@
 """The reads of one caller, each from the region that has its data."""
 
 import asyncio
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, tzinfo
 from itertools import chain
@@ -230,6 +230,15 @@ class RegionalReads(_ReadsWithSiteSetups):
             text = translate("region {name} did not answer", name=region.name)
             raise Problem(503, "unavailable", text)
         return found
+
+    @override
+    async def oldest_footage(self, added_us: Mapping[str, int]) -> dict[str, int]:
+        parts = await self._shared.oldest.gather(
+            self.caller,
+            lambda name: {e: added_us[e] for e in added_us if self._home(e) == name},
+            added_us,
+        )
+        return {e: part[e] for name, part in parts.items() for e in part if self._home(e) == name}
 
     @override
     async def rules(self, camera: str) -> list[CameraRule]:

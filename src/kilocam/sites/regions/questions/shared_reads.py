@@ -14,7 +14,7 @@ from kilocam.ask.reads.local_reads import LocalReads, ReadSources
 from kilocam.ask.service import ASK_TIMEOUT_S
 from kilocam.core import KilocamError
 from kilocam.core.languages import translate
-from kilocam.core.types.api_model import Nothing
+from kilocam.core.types.api_model import Micro, Nothing
 from kilocam.events import Event, EventFilter, HitCount, ResultPage, RuleHit
 from kilocam.events.reports.charts.caller_charts import Hours, HoursRequest
 from kilocam.events.reports.digest.daily_digest import EventCounts
@@ -119,6 +119,9 @@ class SharedReads:
         share = regions.share
         self.hours = share("count_by_hour", HoursRequest, Hours, sources.charts.hours, longest_s=30)
         self.footage = share("ask_footage", CamerasInTime, _Footage, self._footage)
+        self.oldest = share(
+            "ask_oldest", dict[str, Micro], dict[str, int], lambda c, e: reads(c).oldest_footage(e)
+        )
         self.rules = share("ask_rules", CamerasInTime, list[CameraRule], self._rules)
         self.visits = share("ask_visits", dict[str, int], list[_Visit], self._visits)
         self.analysis = share(

@@ -1,0 +1,235 @@
+"""The tool `count`. Models are poor at arithmetic, so it gives every figure that they may want."""
+
+from bisect import bisect_right
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from itertools import chain, pairwise
+from statistics import fmean
+
+from kilocam.alerts.active_times import active_parts
+from kilocam.ask.answers.comparisons import split_time
+from kilocam.ask.answers.counts import count_events, is_countable
+from kilocam.ask.coverage import measure_recorded_us
+from kilocam.ask.plan import Intent, QuestionPlan
+from kilocam.ask.plan_result import PlanResult
+from kilocam.ask.public_results import CountRow, Grouping
+from kilocam.ask.text_format import format_camera, format_period, format_weekday, join_first
+from kilocam.ask.tools.arguments import CountArguments
+from kilocam.ask.tools.evidence import WEEKDAYS, Evidence, Outcome
+from kilocam.ask.tools.filters import (
+    describe_scope,
+    describe_seen,
+    find_matches,
+    make_chips,
+    make_plan,
+)
+from kilocam.ask.wording.event_text import describe_matches, name_class
+from kilocam.core import DAY_US, SECOND_US, Span
+from kilocam.core.languages import capitalise
+from kilocam.events.search.clock_times import local_time_us
+
+_DEFAULT_DAYS = 7
+_MAX_GROUPS, _MAX_CAMERAS, _EXAMPLES = 62, 8, 3
+_MIN_DAYS_FOR_TREND = 4
+_STEADY = 0.1
+"""A smaller change between the halves of a time is no trend."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Part:
+    """A time within one day or hour, and within the wanted hours or not."""
+
+    span: Span
+    is_wanted: bool
+
+
+@dataclass(slots=True)
+class _Group:
+    label: str
+    """For the user."""
+    count: int = 0
+    is_recorded: bool = False
+
+
+async def count(evidence: Evidence, given: CountArguments, limit_s: float) -> Outcome:
+    """Count the events of a filter that began in its time."""
+    finder, by = evidence.finder, given.by
+    plan = await make_plan(finder, given, Intent.COUNT)
+    if not given.when:
+        last_day = evidence.local((plan.to_us or 0) - 1).date()
+        week_us = local_time_us(last_day, 0, finder.zone) - (_DEFAULT_DAYS - 1) * DAY_US
+        plan = replace(plan, from_us=max(plan.from_us or 0, week_us))
+    all_day = replace(plan, hours=None)  # the other hours give the share
+    searched = plan if plan.may_need_pictures else all_day
+    matches = await find_matches(finder, searched, limit_s, is_one_page=is_countable(searched))
+    parts = _divide(evidence, plan, by)
+    bounds = [*(each.span.start_us for each in parts), matches.found.to_us]
+    # As in a list, what began earlier and was still there counts too.
+    first_us = 0 if matches.found.has_all else bounds[0]
+    counts = await count_events(finder, matches.found, [first_us, *bounds[1:]])
+    by_part, by_camera, by_class, all_count = Counter[int](), Counter[str](), Counter[str](), 0
+    for each in counts:
+        wanted = {at: many for at, many in each.by_part.items() if parts[at].is_wanted}
+        by_part.update(wanted)
+        by_camera[each.camera] += sum(wanted.values())
+        by_class[each.label] += sum(wanted.values())
+        all_count += sum(each.by_part.values())
+    events = [
+        each
+        for each in matches.found.events
+        if parts[max(0, bisect_right(bounds, each.start_us, hi=len(parts)) - 1)].is_wanted
+    ]
+    found = replace(matches.found, plan=plan, events=events)
+    days = _group_times(evidence, found, parts, by_part, "day")
+    if by == "camera":
+        groups = _group_cameras(found, plan.cameras or finder.names, by_camera)
+    elif by == "class":
+        groups = {e: _Group(name_class(e, 2), many) for e, many in (+by_class).most_common()}
+    else:
+        groups = _group_times(evidence, found, parts, by_part, by) if by else {}
+    total = by_part.total()
+    lines = [f"Total: {total}."]
+    if plan.hours and searched is all_day and all_count:
+        lines.append(f"That is {_percent(total, all_count)} of the {all_count} at all hours.")
+    lines += [*_describe_groups(groups, total, by), *_describe_days(evidence, days, by)]
+    if by != "camera" and total:
+        busiest = (+by_camera).most_common(_MAX_CAMERAS)
+        lines.append(f"Busiest cameras: {', '.join(f'{e} {many}' for e, many in busiest)}.")
+    lines.append(describe_seen(found))
+    facts = replace(matches, found=found).make_facts(evidence, f"{given.when}, {' '.join(lines)}")
+    facts.is_empty = not total
+    facts.has_people = bool(by_class["person"]) and all(e.count for e in groups.values())
+    rows = tuple(
+        CountRow(label=each.label, count=each.count if each.count or each.is_recorded else None)
+        for each in groups.values()
+    )
+    return Outcome(
+        lines=[f"{describe_scope(evidence, found)}.", *lines],
+        notes=matches.notes,
+        facts=facts,
+        text=(not total and found.blind_text) or _describe_table(found, total, rows),
+        chips=make_chips(finder, plan),
+        footage=tuple(evidence.add_event(each, matches.read_by) for each in events[:_EXAMPLES]),
+        grouped_by=by,
+        counts=rows[-_MAX_GROUPS:] if by == "day" else rows[:_MAX_GROUPS],
+        plan=replace(plan, per=by) if by in ("day", "camera") else plan,
+        found=found,
+    )
+
+
+def _divide(evidence: Evidence, plan: QuestionPlan, by: Grouping) -> list[_Part]:
+    zone, whole = evidence.finder.zone, Span(start_us=plan.from_us or 0, end_us=plan.to_us or 0)
+    active = active_parts(plan.hours, whole, zone) if plan.hours else [whole]
+    edges = [*chain(*((each.start_us, each.end_us) for each in active))]
+    starts = split_time(whole.start_us, whole.end_us, "hour" if by == "hour" else "day", zone)
+    return [
+        _Part(Span(start_us=start_us, end_us=end_us), bisect_right(edges, start_us) % 2 == 1)
+        for start_us, end_us in pairwise(sorted({*starts, *edges}))
+    ]
+
+
+def _is_recorded(found: PlanResult, span: Span, camera: str = "") -> bool:
+    """False only if it is known that there is no footage."""
+    checked = [each for each in found.coverage if camera in ("", each.camera)]
+    return (not camera and len(checked) < found.cameras) or any(
+        (span.start_us < each.start_us and bool(each.problem))
+        or measure_recorded_us(
+            max(span.start_us, each.start_us), min(span.end_us, each.end_us), each.gaps
+        )
+        > SECOND_US
+        for each in checked
+    )
+
+
+def _group_times(
+    evidence: Evidence,
+    found: PlanResult,
+    parts: Sequence[_Part],
+    counts: Mapping[int, int],
+    by: Grouping,
+) -> dict[str, _Group]:
+    """Return the groups in order of time, by their names for the model."""
+    finder = evidence.finder
+
+    def name_day(at_us: int) -> tuple[int, str, str]:
+        start_us = local_time_us(evidence.local(at_us).date(), 0, finder.zone)
+        end_us = local_time_us(evidence.local(start_us + DAY_US * 3 // 2).date(), 0, finder.zone)
+        label = format_period(start_us, end_us, finder.now_us)
+        return start_us, evidence.name_day(at_us), label
+
+    def name_hour(at_us: int) -> tuple[int, str, str]:
+        hour = evidence.local(at_us).hour
+        return hour, f"{hour:02}:00 to {hour + 1:02}:00", f"{hour:02}:00"
+
+    def name_weekday(at_us: int) -> tuple[int, str, str]:
+        day = evidence.local(at_us).weekday()
+        return day, WEEKDAYS[day], format_weekday(day)
+
+    namers: dict[str, Callable[[int], tuple[int, str, str]]] = {
+        "day": name_day,
+        "hour": name_hour,
+        "weekday": name_weekday,
+    }
+    groups: dict[tuple[int, str], _Group] = {}
+    for at, part in enumerate(parts):
+        if part.is_wanted:
+            rank, name, label = namers[by](part.span.start_us)
+            group = groups.setdefault((rank, name), _Group(label))
+            group.count += counts.get(at, 0)
+            group.is_recorded |= bool(group.count) or _is_recorded(found, part.span)
+    return {name: groups[rank, name] for rank, name in sorted(groups)}
+
+
+def _group_cameras(
+    found: PlanResult, cameras: Sequence[str], counts: Counter[str]
+) -> dict[str, _Group]:
+    whole = Span(start_us=found.from_us or 0, end_us=found.to_us)
+    return {
+        each: _Group(format_camera(each), counts[each], _is_recorded(found, whole, each))
+        for each in sorted(cameras, key=lambda each: -counts[each])
+    }
+
+
+def _describe_groups(groups: Mapping[str, _Group], total: int, by: Grouping) -> Iterator[str]:
+    known = {name: each.count for name, each in groups.items() if each.count or each.is_recorded}
+    if not known:
+        return
+    shown = [*known.items()][-_MAX_GROUPS:] if by == "day" else [*known.items()][:_MAX_GROUPS]
+    yield from (f"{name}: {many} ({_percent(many, total)})" for name, many in shown)
+    if missing := [name for name in groups if name not in known]:
+        names = "the other hours" if by == "hour" else join_first(missing, _MAX_CAMERAS)
+        yield f"Not known, for lack of footage: {names}."
+    for word, extreme in (("Most", max(known.values())), ("Fewest", min(known.values()))):
+        names = join_first([name for name, many in known.items() if many == extreme], _MAX_CAMERAS)
+        yield f"{word}: {names}."
+    if len(known) == 2:
+        yield f"Difference: {max(known.values()) - min(known.values())}."
+
+
+def _describe_days(evidence: Evidence, days: Mapping[str, _Group], by: Grouping) -> Iterator[str]:
+    counts = [each.count for each in days.values() if each.is_recorded]
+    if len(days) > 1 and counts:
+        yield f"Average: {fmean(counts):.1f} a day, on the {len(counts)} days with footage."
+    today = days.get(evidence.name_day(evidence.finder.now_us))
+    whole = counts[:-1] if today and today.is_recorded else counts
+    if by == "day" and len(whole) >= _MIN_DAYS_FOR_TREND:
+        half = len(whole) // 2
+        early, late = fmean(whole[:half]), fmean(whole[-half:])
+        trend = "up" if late > early else "down"
+        trend = "steady" if abs(late - early) <= _STEADY * early else trend
+        change = f" ({_percent(abs(late - early), early)})" if early else ""
+        yield (
+            f"Trend of whole days: {trend}{change}, from {early:.1f} a day in the first {half} "
+            f"days to {late:.1f} in the last {half} days."
+        )
+
+
+def _percent(part: float, whole: float) -> str:
+    return f"{100 * part / (whole or 1):.0f} %"
+
+
+def _describe_table(found: PlanResult, total: int, rows: Sequence[CountRow]) -> str:
+    listed = join_first([f"{e.label} ({e.count})" for e in rows if e.count], _MAX_GROUPS // 2)
+    matches = capitalise(describe_matches(found, total))
+    return f"{matches}: {listed}." if listed else f"{matches}."
