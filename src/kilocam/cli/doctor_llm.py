@@ -1,4 +1,4 @@
-"""Tests the language models: the picture check on a known picture, and a known question."""
+"""Tests the language models: a known picture, a call of a tool, and a known question."""
 
 import re
 import time
@@ -10,9 +10,9 @@ from kilocam.analysis.model_catalogue.trial import known_picture
 from kilocam.analysis.models.manifest import models_directory
 from kilocam.analysis.on_demand.vision_worker import LocalVisionModel
 from kilocam.ask.reading.rewording import TextModel, try_rewording
-from kilocam.ask.service import MODEL_TIMEOUT_S
 from kilocam.cli.check_result import CheckResult
 from kilocam.core.llm import LlmError, LlmFailure, llm_endpoint
+from kilocam.core.llm.chat import ChatModel, ToolSpec, text_message, tool_message
 from kilocam.core.llm.client import LanguageModel
 from kilocam.core.machine.resources import machine_memory
 from kilocam.core.settings import LlmSettings
@@ -28,13 +28,26 @@ _KNOWN = {"a camera": True, "a dog": False}
 _SIDE = 416
 _ADD = f"run kilocam models add {VISION_MODEL}"
 _START = "start the server there, or correct llm.base_url"
-_VISION = "name a model that sees pictures in llm.model (llama.cpp needs its --mmproj, too)"
+_VISION = (
+    "name a model that sees pictures in llm.model (llama.cpp needs its --mmproj, too), or set "
+    "llm.descriptions_per_day and llm.looks_per_question to 0"
+)
+_TOOLS = (
+    "name a model that calls tools in llm.model; vLLM needs --enable-auto-tool-choice and "
+    "--tool-call-parser, llama.cpp needs --jinja, and `ollama show MODEL` must list tools"
+)
+_COUNT = ToolSpec(
+    "count",
+    "Count the objects that the cameras saw today.",
+    {"type": "object", "properties": {"what": {"type": "string"}}, "required": ["what"]},
+)
+_KNOWN_COUNT, _TRIAL_TOKENS = "47", 200
 _PLANS = "name a larger model in llm.model; until then only Kilocam's grammar reads questions"
 _CONTEXT = (
-    "give it 4096 tokens of context or more (OLLAMA_CONTEXT_LENGTH for Ollama, --ctx-size for "
+    "give it 16384 tokens of context or more (OLLAMA_CONTEXT_LENGTH for Ollama, --ctx-size for "
     "llama.cpp, --max-model-len for vLLM)"
 )
-_SPEED = "name a smaller model, or give it a faster machine"
+_SPEED = "name a smaller model, give it a faster machine, or raise llm.seconds_per_question"
 _KEY = "correct llm.api_key, and check that the key may use this model"
 _BUSY = "try again later, and check the credit and the rate limits of your account"
 _SERVER = "look into the log of that server, or try again later"
@@ -66,8 +79,11 @@ async def try_model(settings: LlmSettings) -> AsyncIterator[CheckResult]:
         async with LanguageModel(endpoint) as model:
             yield await try_picture_check(EndpointVisionModel(model, settings), _VISION)
     if settings.answers:
-        async with LanguageModel(endpoint, limit_s=MODEL_TIMEOUT_S) as model:
-            yield await _try_plan(model)
+        async with LanguageModel(endpoint, limit_s=settings.seconds_per_question) as model:
+            result, refuses_tools = await _try_tools(model)
+            yield result
+            if refuses_tools:
+                yield await _try_plan(model)
     elif (built_in := LocalLanguageModel(models_directory(), machine_memory())).name():
         async with built_in.worker.serving():
             remedy = f"check the free memory, and run kilocam models add {built_in.name()}"
@@ -90,6 +106,32 @@ async def try_picture_check(model: VisionModel, remedy: str) -> CheckResult:
         parts.append(f"a known {'yes' if is_shown else 'no'} is {outcome} in {seconds:.1f} s")
     text = f"{model.name()}: {', '.join(parts)}"
     return CheckResult(name=_PICTURES, ok=is_right, text=text, remedy=remedy)
+
+
+async def _try_tools(model: ChatModel) -> tuple[CheckResult, bool]:
+    """Also returns whether the endpoint refuses tools, so that questions are only reworded."""
+    name, begun_s = "model and tools", time.monotonic()
+    try:
+        fault = await _converse(model)
+    except LlmError as error:
+        remedy = _TOOLS if error.refuses_tools else _remedy(error, _TOOLS)
+        return CheckResult(name=name, ok=False, text=str(error), remedy=remedy), error.refuses_tools
+    text = fault or f"it calls a tool and answers in {time.monotonic() - begun_s:.1f} s"
+    return CheckResult(name=name, ok=not fault, text=text, remedy=_TOOLS), False
+
+
+async def _converse(model: ChatModel) -> str:
+    """Return what is wrong, or an empty text. Some servers fail only when a result comes back."""
+    messages = [
+        text_message("system", "Use the tools. Answer in one short sentence, with digits."),
+        text_message("user", "How many cars did the cameras see today?"),
+    ]
+    turn = await model.chat(messages, [_COUNT], _TRIAL_TOKENS)
+    if not any(each.name == _COUNT.name and each.arguments for each in turn.calls):
+        return "its call of a tool is wrong" if turn.calls else "it answers without calling a tool"
+    messages += [turn.message, *(tool_message(each, f"{_KNOWN_COUNT} cars") for each in turn.calls)]
+    turn = await model.chat(messages, [_COUNT], _TRIAL_TOKENS)
+    return "" if _KNOWN_COUNT in turn.text else "its answer lacks the result of the tool"
 
 
 async def _try_plan(model: TextModel) -> CheckResult:

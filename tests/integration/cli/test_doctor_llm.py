@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 from testlib.large_models import link_model
-from tests.fakes.llm_server import Act, answers, model_server, refuses, says
+from tests.fakes.llm_server import Act, answers, calls, calls_all, model_server, refuses, says
 
 from kilocam.cli.check_result import CheckResult
 from kilocam.cli.doctor_llm import try_model
@@ -14,6 +14,8 @@ from kilocam.events.kinds.model_states import VISION_MODEL
 
 pytestmark = pytest.mark.asyncio
 PLAN = says('{"sentence": "how many cars at the gate?"}')
+TOOL_TURNS = calls("count", what="car"), says("They saw 47 cars.")
+NO_TOOLS = refuses("library/gemma3:4b does not support tools")
 
 
 @pytest.fixture(autouse=True)
@@ -29,15 +31,46 @@ async def tried(*acts: Act, **settings: int) -> Sequence[CheckResult]:
 
 
 async def test_suitable_model_passes_all_checks() -> None:
-    found = await tried(says("Yes."), says("No."), PLAN)
+    found = await tried(says("Yes."), says("No."), *TOOL_TURNS)
     assert [each.ok for each in found] == [True, True]
     assert found[0].text.count(" s") == 2
 
 
 async def test_only_configured_uses_are_tested() -> None:
     assert len(await tried(says("Yes."), tokens_per_question=0)) == 1
-    [plans] = await tried(PLAN, descriptions_per_day=0)
-    assert "plans" in plans.name
+    [tools] = await tried(*TOOL_TURNS, descriptions_per_day=0)
+    assert "tools" in tools.name
+
+
+async def test_model_without_tools_is_reported_and_tested_for_rewording() -> None:
+    tools, plans = await tried(NO_TOOLS, PLAN, descriptions_per_day=0)
+    assert (tools.ok, plans.ok) == (False, True)
+    for remedy in ("--enable-auto-tool-choice", "--jinja", "ollama show"):
+        assert remedy in tools.remedy
+
+
+@pytest.mark.parametrize(
+    ("acts", "text", "remedy"),
+    [
+        ([says("47, I guess.")], "without calling", "calls tools"),
+        ([calls_all(("count", '{"what": '))], "wrong", "calls tools"),
+        ([TOOL_TURNS[0], says("Many.")], "lacks the result", "calls tools"),
+        ([TOOL_TURNS[0], refuses("maximum context length is 512")], "512", "--max-model-len"),
+        ([refuses("no", 401)], "401", "llm.api_key"),
+    ],
+)
+async def test_problems_with_tools_are_named(acts: list[Act], text: str, remedy: str) -> None:
+    [tools] = await tried(*acts, descriptions_per_day=0)
+    assert not tools.ok
+    assert text in tools.text
+    assert remedy in tools.remedy
+
+
+async def test_text_only_model_passes_the_check_of_tools() -> None:
+    no_pictures = refuses("this model is missing data required for image input", 500)
+    sees, tools = await tried(no_pictures, *TOOL_TURNS)
+    assert (sees.ok, tools.ok) == (False, True)
+    assert "descriptions_per_day" in sees.remedy
 
 
 @pytest.mark.parametrize(
@@ -48,7 +81,7 @@ async def test_only_configured_uses_are_tested() -> None:
     ],
 )
 async def test_problems_with_plans_and_context_are_named(act: Act, text: str, remedy: str) -> None:
-    [plans] = await tried(act, descriptions_per_day=0)
+    _, plans = await tried(NO_TOOLS, act, descriptions_per_day=0)
     assert not plans.ok
     assert text in plans.text
     assert remedy in plans.remedy

@@ -1,6 +1,7 @@
 """Image, compose file and workflow, without a container engine."""
 
 import json
+import re
 import subprocess
 from pathlib import Path
 
@@ -12,6 +13,7 @@ from kilocam.analysis import cache_directory
 from kilocam.analysis.model_catalogue.entries import CATALOGUE
 from kilocam.analysis.models.manifest import SPEECH_MODEL
 from kilocam.cli.main import COMMANDS
+from kilocam.core.settings import LlmSettings
 from kilocam.media.codecs.gstreamer_process import INSTALL_COMMAND
 
 ROOT = Path(__file__).parents[3]
@@ -69,6 +71,25 @@ def test_compose_file_is_valid_and_fits_the_image(programs, volume, kind):
     assert [(e["type"], e["target"]) for e in service["volumes"]] == [(kind, image["VOLUME"])]
     http = service["ports"][0]
     assert (http["host_ip"], http["target"]) == ("127.0.0.1", int(image["EXPOSE"]))
+    # Without the profile, nothing starts beside Kilocam or overrides its settings file.
+    assert list(json.loads(text)["services"]) == ["kilocam"]
+    assert all(each is None for each in service.get("environment", {}).values())
+
+
+@pytest.mark.full
+@pytest.mark.timeout(900)
+def test_lines_of_the_manual_connect_kilocam_to_ollama(programs, tmp_path):
+    page = (ROOT / "docs/how-to/language-models.md").read_text()
+    (tmp_path / "env").write_text(re.search("COMPOSE_PROFILES=[^`]+", page)[0])
+    command = [programs / "docker-compose", "--env-file", tmp_path / "env", "config"]
+    services = yaml.safe_load(subprocess.check_output(command, cwd=RECIPE.parent, env={}))[
+        "services"
+    ]
+    given = services["kilocam"]["environment"]
+    llm = LlmSettings(base_url=given["KILOCAM_LLM__BASE_URL"], model=given["KILOCAM_LLM__MODEL"])
+    pull = services["ollama-pull"]["environment"]
+    assert (llm.base_url, llm.model) == (f"http://{pull['OLLAMA_HOST']}/v1", pull["MODEL"])
+    assert "ports" not in services[pull["OLLAMA_HOST"].partition(":")[0]]
 
 
 @pytest.mark.full
