@@ -102,8 +102,8 @@ def _running(folder: Path, week: Week, now: datetime, settings: str, log: Path) 
     config, data = folder / "kilocam.toml", folder / "data"
     config.write_text(f'[site]\ntimezone = "{week.timezone}"\n{settings}')
     address = data / "run" / "address"
-    for stale in (address, data / "run" / "status.json"):
-        stale.unlink(missing_ok=True)
+    for name in ("address", "status.json", "nats.json"):  # copies must not share the port of NATS
+        (data / "run" / name).unlink(missing_ok=True)
     up = [sys.executable, "-m", "kilocam", "up", "--config", str(config), "--data", str(data)]
     command = with_own_cpu_share([*up, "--http", "127.0.0.1:0"])
     with added_models(*MODELS), log.open("ab") as output:
