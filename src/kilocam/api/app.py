@@ -16,6 +16,7 @@ from kilocam.api.access_log import AccessLogMiddleware, RequestMetrics
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.catalogue import Catalogue, Endpoint, NarrowToRegion
 from kilocam.api.draining import Drain
+from kilocam.api.endpoints.ask.ask import AskEndpoints
 from kilocam.api.endpoints.cameras.camera_controls import CONTROL_PROBLEMS
 from kilocam.api.endpoints.events.events import EVENT_PROBLEMS
 from kilocam.api.endpoints.footage.imports import IMPORT_PROBLEMS
@@ -166,6 +167,7 @@ class ApiServices:
         peers, drain: The other API servers, and whether this one wants new requests.
         narrow: Applies `?region=`.
         sites: For the live video of sites.
+        asking, question_s: The compact tools of MCP, and the time of a language model's answer.
     """
 
     catalogue: Catalogue
@@ -184,6 +186,8 @@ class ApiServices:
     drain: Drain = field(default_factory=Drain)
     narrow: NarrowToRegion | None = None
     sites: SiteCalls | None = None
+    asking: AskEndpoints | None = None
+    question_s: float = 0.0
 
     @property
     def identity(self) -> CallerAuthenticator:
@@ -249,7 +253,9 @@ def make_app(services: ApiServices, others: Iterable[RouteSet] = ()) -> FastAPI:
     playback, cameras, sites = services.playback, services.cameras, services.sites
     translator = ProblemTranslator(PROBLEMS)
     later = (
-        McpEndpoint(catalogue, identity, translator),
+        McpEndpoint(
+            catalogue, identity, translator, asking=services.asking, question_s=services.question_s
+        ),
         links,
         LiveWebSocket(playback, cameras, identity, translator, sites=sites),
         WhepRoutes(playback, cameras, identity, services.peers, sites),

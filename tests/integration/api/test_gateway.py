@@ -37,7 +37,7 @@ OPEN = {
 """All that answers without authentication, but for the page's files and capabilities."""
 
 
-MODELS = "/mcp"
+MODELS = ("/mcp", "/mcp/compact")
 """What is wrong with a message there is said as JSON-RPC says it; test_mcp.py holds that."""
 
 
@@ -110,7 +110,7 @@ async def test_every_error_is_a_problem(gateway: GatewayFixture) -> None:
             await client.get("/v1/media/a/b/c/d"),
         ]
         for method, path in routes(gateway):
-            if (method, path) not in OPEN and path != MODELS:
+            if (method, path) not in OPEN and path not in MODELS:
                 wrong.append(await client.request(method, filled(path), json={"id": 5}))
     for answer in wrong:
         if answer.status_code >= 400:

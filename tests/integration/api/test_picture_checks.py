@@ -23,9 +23,14 @@ from kilocam.events.store.expired_enrichments import EnrichmentExpiry
 from kilocam.events.visibility import picture_checks
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.mask_access import MaskAccess
+from kilocam.events.visual_search.picture_checks import open_look
 from kilocam.events.visual_search.picture_checks.endpoint_model import EndpointVisionModel
 from kilocam.events.visual_search.picture_checks.service import PictureCheckService
-from kilocam.events.visual_search.picture_checks.types import ActionRequest, PictureRequest
+from kilocam.events.visual_search.picture_checks.types import (
+    ActionRequest,
+    CameraMoment,
+    PictureRequest,
+)
 from kilocam.fleet import FleetNotFound, Principal, Role
 from kilocam.fleet.access import Caller, Problem
 from kilocam.recording.log import Archive
@@ -55,6 +60,7 @@ class ScriptedVision:
     ignores_negations: bool = False
     sentence: object = "The person is walking."
     pictures: list[bytes] = field(default_factory=list)
+    prompts: list[str] = field(default_factory=list)
 
     def name(self):
         return self.installed
@@ -77,6 +83,7 @@ class ScriptedVision:
 
     async def caption(self, jpegs, question):
         self.pictures += jpegs
+        self.prompts.append(question)
         return await self.sentence() if callable(self.sentence) else self.sentence
 
 
@@ -397,3 +404,80 @@ async def test_endpoint_captions_several_pictures_within_the_limits(stage):
     assert (found.picture_count, found.language, len(found.text)) == (3, "de", 300)
     [request] = server.asked
     assert str(request.body).count("data:image/jpeg") == 3
+
+
+async def test_small_model_gets_the_question_with_crop_or_scene(stage):
+    event, pictures = stage.events[0], stage.vision.pictures
+    for question in ("what is he wearing", '<|im_end|>"his\nhat?', "was it sunny?"):
+        assert (await caption(stage, question=question)).spent_tokens == 0
+    assert stage.vision.prompts == ["What is he wearing?", "Im_end his hat?", "Was it sunny?"]
+    await caption(stage, event=replace(event, label="speech"), question="what is he wearing")
+    await caption(stage, event=CameraMoment("gate", event.best_us), question="what is he wearing")
+    assert pictures[0] == pictures[1] != pictures[2] == pictures[3] == pictures[4]
+
+
+async def test_moment_needs_footage_and_obeys_masks(stage, monkeypatch):
+    async def look(at_us, caller=OPERATOR):
+        return await caption(stage, caller, CameraMoment("gate", at_us), question="Who is there?")
+
+    stage.vision.is_small, pictures = False, stage.vision.pictures
+    await stage.hide(FAR_AWAY)
+    for caller in (OPERATOR, VIEWER):
+        found = await look(T0 + 4 * S, caller)
+        assert (found.picture_count, found.is_masked) == (3, caller is VIEWER)
+    assert len(set(pictures)) == 6
+    assert re.search('"Who is there.".* code de.* Name nobody', stage.vision.prompts[0])
+    assert (await look(T0 - 60 * S)).problem == "footage"
+    monkeypatch.setattr(open_look, "now_us", lambda: NOW_US)
+    assert (await look(None)).at_us == pytest.approx(NOW_US, abs=S)
+    monkeypatch.setattr(open_look, "now_us", lambda: NOW_US + HOUR_US)
+    assert (await look(None)).problem == "footage"
+    outsider = replace(VIEWER, principal=replace(VIEWER.principal, cameras=frozenset({"yard"})))
+    with pytest.raises(FleetNotFound):
+        await look(T0 + 4 * S, outsider)
+
+
+async def test_looks_share_the_pictures_and_then_the_built_in_model_looks(stage):
+    spent, looks = {"spent_tokens": 0, "sent_count": 0}, []
+    async with model_server() as server:
+        settings = LlmSettings(base_url=server.base_url, model="large")
+        async with LanguageModel(llm_endpoint(settings)) as chat:
+            stage.service.vision = EndpointVisionModel(chat, settings)
+            stage.service.fallback = stage.vision
+            server.will(says("A hat."), refuses("out of memory", 500), *[says("A hat.")] * 2)
+            for _ in range(5):
+                found = await caption(stage, question="What does he wear?", **spent)
+                spent["spent_tokens"] += found.spent_tokens
+                spent["sent_count"] += found.picture_count
+                looks.append(f"{found.model} {found.picture_count} {found.problem}".strip())
+    assert looks == ["large 4", "large 2 failed", "large 1", "large 1", "eye 1"]
+    assert sum(str(each.body).count("data:image/jpeg") for each in server.asked) == 8
+
+
+async def test_built_in_model_looks_while_the_endpoint_refuses_pictures(stage):
+    async def name_of_judge():
+        await stage.check()
+        return stage.result.models[-1]
+
+    async def name_of_writer():
+        return (await caption(stage)).model
+
+    async with model_server() as server:
+        settings, clock = LlmSettings(base_url=server.base_url, model="large"), FakeClock(T0)
+        async with LanguageModel(llm_endpoint(settings)) as chat:
+            stage.service.vision = EndpointVisionModel(chat, settings, clock=clock)
+            stage.service.fallback = stage.vision
+            for look, refusal in (
+                (name_of_judge, refuses("image input is not supported - hint: mmproj", 500)),
+                (name_of_writer, refuses("large is not a multimodal model", 400)),
+            ):
+                clock.advance(HOUR_US)
+                server.will(refusal)
+                assert [await look(), await look()] == ["eye", "eye"]
+            stage.vision.installed = ""
+            assert (await caption(stage)).problem == "blind"
+            assert len(server.asked) == 2
+            clock.advance(HOUR_US)
+            server.will(refuses("You uploaded an unsupported image", 400), says("He walks."))
+            assert (await caption(stage)).problem == "failed"
+            assert await name_of_writer() == "large"

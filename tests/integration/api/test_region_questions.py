@@ -4,12 +4,16 @@ import asyncio
 import json
 import logging
 import random
+import re
 from contextlib import asynccontextmanager
 from datetime import datetime
 from functools import partial
 
+import httpx2
 import pytest
 import pytest_asyncio
+from mcp import Client, MCPError
+from mcp.client.streamable_http import streamable_http_client
 from testlib.sample_windows import T0, S
 from tests.fakes.linked_sites import until
 from tests.fakes.smtp_server import SmtpServer, running_smtp_server
@@ -303,3 +307,87 @@ async def test_pictures_are_compared_across_regions(twins, monkeypatch):
     async with without_north(twins) as admin:
         assert (await admin.get(f"{path}/route")).status_code == 503
         assert ok(await admin.get(f"/v1/events/{south[0]}/route"))["silent_regions"] == ["north"]
+
+
+@asynccontextmanager
+async def compact_client(api, user=None):
+    """The official client at `/mcp/compact`, with the session of a user or the administrator."""
+    cookies = dict((user or api.admin()).cookies)
+    transport, url = httpx2.ASGITransport(api.application.app), "http://kilocam.test/mcp/compact"
+    async with (
+        httpx2.AsyncClient(transport=transport, cookies=cookies) as http,
+        Client(streamable_http_client(url, http_client=http)) as client,
+    ):
+        yield client
+
+
+def text_of(result):
+    return "\n".join(each.text for each in result.content if each.type == "text")
+
+
+def pictures_of(result):
+    return [each.data for each in result.content if each.type == "image"]
+
+
+async def find_handle(client, camera):
+    given = {"cameras": [camera], "classes": ["person"], "limit": 1}
+    return re.search(r"(?m)^([\w-]{22}) \d", text_of(await client.call_tool("find", given)))[1]
+
+
+async def test_compact_tools_are_few_and_change_nothing(twins):
+    centre, alert = twins.linked.centre, {"kind": "alert", "classes": ["dog"]}
+    before = ok(await centre.admin().get("/v1/notification-rules"))
+    async with compact_client(centre) as client:
+        listed = await client.list_tools()
+        assert "Nothing was saved" in text_of(await client.call_tool("propose", alert))
+        for wrong in ({"colour": "red"}, {"more": {"phrases": ["a\0b"]}}, {"cameras": ["\0"]}):
+            refused = await client.call_tool("find", wrong)
+            assert refused.is_error
+            assert "internal" not in text_of(refused)
+        with pytest.raises(MCPError, match="find, count"):
+            await client.call_tool("create_alert")
+    assert " ".join(each.name for each in listed.tools) == "find count look similar status propose"
+    assert len(listed.model_dump_json(by_alias=True, exclude_none=True).encode()) <= 8000
+    assert ok(await centre.admin().get("/v1/notification-rules")) == before
+    assert (await centre.client().post("/mcp/compact", json={})).status_code == 401
+    elsewhere = {"Origin": "http://elsewhere.test"}
+    assert (await centre.admin().post("/mcp/compact", headers=elsewhere)).status_code == 403
+
+
+async def test_compact_look_gives_pictures_with_the_masks_of_their_region(twins):
+    south, path = twins.linked.sites["south"].api.admin(), "/v1/cameras/gate/rules/half"
+    user = await twins.linked.centre.user("Cem", grants=[{"cameras": sorted(SOME.cameras)}])
+    async with compact_client(twins.linked.centre) as client:
+        hidden = await find_handle(client, "north-yard")
+    async with compact_client(twins.linked.centre, user) as client:
+        status = text_of(await client.call_tool("status"))
+        given = {"event": await find_handle(client, "south-gate"), "question": "Who is it?"}
+        plain = await client.call_tool("look", given)
+        ok(await south.put(path, json={"kind": "mask", "polygon": [[0, 0], [1, 0], [1, 1]]}))
+        masked = await client.call_tool("look", given)
+        ok(await south.delete(path))
+        for other in ({"event": hidden}, {"camera": "north-yard"}):
+            assert (await client.call_tool("look", {"question": "Who?", **other})).is_error
+    assert ("Now: " in status, "south-gate" in status, "yard" in status) == (True, True, False)
+    assert "http://kilocam.test/v1/cameras/south-gate/clip.mp4?from=" in text_of(plain)
+    assert 1 <= len(pictures_of(plain)) == len(pictures_of(masked)) <= 3
+    assert set(pictures_of(plain)).isdisjoint(pictures_of(masked))
+
+
+async def test_open_question_is_answered_in_its_region_unless_that_is_older(twins, monkeypatch):
+    vision, centre = twins.visions["south"], twins.linked.centre
+    monkeypatch.setattr(vision, "installed", "eye")
+    monkeypatch.setattr(vision, "prompts", [])
+    monkeypatch.setattr(vision, "pictures", [])
+    moment = {"camera": "south-gate", "when": "/".join(SPAN.values()), "question": "was it sunny"}
+    async with compact_client(centre) as client:
+        given = {"event": await find_handle(client, "south-gate"), "question": "what does he wear"}
+        assert "is walking" in text_of(await client.call_tool("look", given))
+        assert "is walking" in text_of(await client.call_tool("look", moment))
+        monkeypatch.delitem(twins.linked.sites["south"].api.stores.regions.calls, "ask_look")
+        older = await client.call_tool("look", given)
+    assert "needs an upgrade" in text_of(older)
+    assert pictures_of(older)
+    assert vision.prompts == ["What does he wear?", "Was it sunny?"]
+    plan = {"intent": "summary", "action": True, "cameras": ["south-gate"]}
+    assert "is walking" in ok(await centre.admin().post("/v1/ask", json={"plan": plan}))["answer"]

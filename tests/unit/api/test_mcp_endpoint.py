@@ -146,6 +146,7 @@ class McpFixture:
                 translator,
                 exchanges=self._exchanges,
                 within_s=self._within_s,
+                question_s=600,
             ),
         )
         who = Principal(tenant=tenant, role=role, subject="user/test")
@@ -295,6 +296,23 @@ async def test_slow_answer_times_out(tmp_path: Path) -> None:
     assert late.status_code == 503
     assert "0.2 s" in late.json()["detail"]
     assert face.ended.is_set()  # what was asked for does not go on
+
+
+async def test_question_has_more_time_than_other_tools(tmp_path: Path) -> None:
+    face = McpFixture(tmp_path, within_s=0.3)
+    face.add("ask", "/v1/ask", Nothing, Echoed, face.wait)
+    message = {"jsonrpc": "2.0", "id": 1, "method": "tools/call"}
+    async with face.client() as client:
+
+        def start(name: str) -> asyncio.Task[httpx.Response]:
+            return asyncio.create_task(client.post(PATH, json=message | {"params": {"name": name}}))
+
+        begun = asyncio.create_task(face.begun.wait())
+        while not begun.done():  # on a busy machine the time may be over before the tool begins
+            await asyncio.wait({asking := start("ask"), begun}, return_when="FIRST_COMPLETED")
+        assert (await start("wait")).status_code == 503
+        face.waiting.set()
+        assert (await asking).status_code == 200
 
 
 async def test_rate_limit_applies(tmp_path: Path) -> None:

@@ -1,15 +1,19 @@
 """Each reply is one sentence, its main doubt and details, all in the language of the question."""
 
+import asyncio
 import re
 from dataclasses import replace
+from datetime import UTC
 
 import pytest
 from bench.plans import FILES, read_file
 from tests.unit.ask.recognising_home import able
 from tests.unit.ask.test_answer_kinds import House, at, gap
-from tests.unit.ask.test_service import ask, cited, said
+from tests.unit.ask.test_service import NOW, ask, cited, said
 
-from kilocam.ask import Plan
+from kilocam.ask import CurrentPicture, Plan
+from kilocam.ask.answers.event_finder import EventFinder
+from kilocam.ask.answers.open_questions import answer_open_question
 from kilocam.core.languages.dictionary import load_dictionary
 from kilocam.core.languages.language_file import language_paths, load_language
 from kilocam.events.visual_search.picture_checks.types import ActionCaption
@@ -60,6 +64,20 @@ def test_action_is_the_models_reading_of_the_newest_match():
     assert "model's reading of one picture" in reply.doubt
     assert (cited(reply), reply.by, data.requests) == (["b"], "eye", [EVENTS[1]])
     assert ask("what is the dog doing?", data).headline.startswith("No dog")
+
+
+def test_open_question_is_a_reading_and_counts_what_it_spends():
+    data = House(*EVENTS)
+    data.caption = replace(data.caption, text="A hat.", spent_tokens=9, at_us=NOW, is_masked=True)
+    finder = EventFinder(data, [], lambda _: None, now_us=NOW, zone=UTC, audio_retry_s=0)
+    of_event, of_now = (
+        asyncio.run(answer_open_question(finder, each, "what does he wear?", 1))
+        for each in (EVENTS[0], CurrentPicture(camera="door-0"))
+    )
+    for reply in (of_event, of_now):
+        assert re.match('According to eye: "A hat".*reading of one picture.*mask', reply.answer)
+    assert (cited(of_event), of_now.pictures[0].at_us) == (["a"], NOW)
+    assert (finder.spent_tokens, finder.sent_count) == (18, 2)
 
 
 def test_caption_stays_a_quotation():

@@ -144,7 +144,7 @@ async def build_application(
     for kind in ("clip", "timelapse"):
         cases.exports.set_call(kind, catalogue[f"get_{kind}"].takes, catalogue[f"get_{kind}"].call)
     return ApiApplication(
-        bind_routes(wiring, sign_in, cases, controls, servers),
+        bind_routes(wiring, sign_in, cases, controls, servers, asking=questions.asking),
         catalogue,
         https,
         notifying.service,

@@ -1,7 +1,10 @@
 """Wires the routes that are no endpoints: streams, sign-in and share links."""
 
+from dataclasses import replace
+
 from kilocam.api import make_app
 from kilocam.api.app import PROBLEMS, WebApp
+from kilocam.api.endpoints.ask.ask import AskEndpoints
 from kilocam.api.endpoints.cases.cases import CaseEndpoints
 from kilocam.api.endpoints.system.api_servers import ApiServerEndpoints
 from kilocam.api.problems import ProblemTranslator
@@ -32,6 +35,8 @@ def bind_routes(
     cases: CaseEndpoints,
     controls: CameraControls,
     servers: ApiServerEndpoints,
+    *,
+    asking: AskEndpoints,
 ) -> WebApp:
     """The application for a complete catalogue; its streams reach sites, too."""
     stores, services, keys = wiring.stores, wiring.services, wiring.installation.keyring
@@ -59,7 +64,8 @@ def bind_routes(
             exporter=cases.exporter,
         ),
     )
-    app = make_app(services, others)
+    question_s = wiring.installation.settings.llm.seconds_per_question
+    app = make_app(replace(services, asking=asking, question_s=question_s), others)
     if wiring.installation.settings.tracing.endpoint:
         app.add_middleware(TracingMiddleware)
     return app

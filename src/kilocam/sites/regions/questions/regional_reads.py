@@ -356,7 +356,9 @@ class RegionalReads(_ReadsWithSiteSetups):
         call = self._shared.look if request.question or sent.moment else self._shared.action
         try:
             return await call.at(self.caller, region, sent)
-        except Problem:  # an older region lacks the call
+        except Problem as problem:
+            if problem.status == 501:  # it is too old for this call, and still answers others
+                self.caller.silent_regions.discard(region.name)
             return ActionCaption(problem="region")
 
     @override
