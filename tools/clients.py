@@ -8,6 +8,7 @@ python -m tools.clients       # after a change of an operation or of a camera's 
 
 import json
 import keyword
+import re
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -28,7 +29,12 @@ COMMAND = "python -m tools.clients"
 SOURCE = Path(__file__).parents[1] / "src/kilocam"
 _FILE = {"type": "file"}
 _STATUS = {"$ref": "#/components/schemas/OperationStatus"}
+_MIN_SHARED_FIELDS = 5
+"""Objects with fewer fields in common, such as `id` and `name`, are alike by chance."""
+_WORD = re.compile(r'"[^"]*"|\w+')
+"""A name in a type, or the whole text of a literal."""
 Json = dict[str, Any]
+Fields = list[tuple[str, str, bool]]
 
 
 @dataclass(frozen=True)
@@ -49,7 +55,7 @@ class TypeWriter:
 
     def __init__(self, schemas: Json, words: dict[str, str]) -> None:
         self._schemas, self._words = schemas, words
-        self.named: dict[str, list[tuple[str, str, bool]]] = {}
+        self.named: dict[str, Fields] = {}
 
     def write(self, schema: Json) -> str:
         if "$ref" in schema:
@@ -71,7 +77,7 @@ class TypeWriter:
         element = self.write(inner) if isinstance(inner, dict) else self._words["any"]
         return self._words[schema.get("type", "any")].format(element)
 
-    def fields(self, schema: Json) -> list[tuple[str, str, bool]]:
+    def fields(self, schema: Json) -> Fields:
         """Name, type, and whether it is required."""
         required = schema.get("required", ())
         return [(n, self.write(each), n in required) for n, each in schema["properties"].items()]
@@ -132,37 +138,74 @@ def _python(schemas: Json, signatures: list[Signature]) -> tuple[str, str]:
             "any": "Any",
         },
     )
+
+    def qualify(kind: str) -> str:
+        return _WORD.sub(lambda m: f"schemas.{m[0]}" if m[0] in types.named else m[0], kind)
+
     methods = []
     for each in signatures:
         given = "".join(
-            f", {name}{'_' * keyword.iskeyword(name)}: {kind}{'' if required else ' = ...'}"
-            for name, kind, required in types.fields(each.takes)
+            f", {name}{'_' * keyword.iskeyword(name)}: {qualify(kind)}{'' if need else ' = ...'}"
+            for name, kind, need in types.fields(each.takes)
         )
+        gives = qualify(types.write(each.gives))
         headers = f", {each.headers}" if each.headers else ""
         methods.append(
             f"    @operation({each.method!r}, {each.path!r}{headers})\n"
-            f"    def {each.name}(self{given and ', *'}{given}) -> {types.write(each.gives)}:\n"
+            f"    def {each.name}(self{given and ', *'}{given}) -> {gives}:\n"
             f'        """{each.summary}"""\n'
         )
         if each.is_long:
             methods.append(
                 f"    @operation({each.method!r}, {each.path!r}{headers}, is_async=True)\n"
-                f"    def start_{each.name}(self, *{given}) -> {types.write(_STATUS)}:\n"
+                f"    def start_{each.name}(self, *{given}) -> {qualify(types.write(_STATUS))}:\n"
                 f'        """Begin `{each.name}` as an operation."""\n'
             )
     head = f'`{COMMAND}` writes this file."""\n'
     head += '# mypy: disable-error-code="empty-body, assignment"\n'
     head += "from typing import Any, Literal, NotRequired, TypedDict\n"
-    classes = []
-    for name, fields in types.named.items():
-        items = (f"{n!r}: {kind if need else f'NotRequired[{kind}]'}" for n, kind, need in fields)
-        classes.append(f"{name} = TypedDict({name!r}, {{{', '.join(items)}}})\n")
-    return _format(f'"""The objects of the API. {head}{"".join(classes)}'), _format(
+    return _format(f'"""The objects of the API. {head}{_typed_dicts(types.named)}'), _format(
         f'"""The operations of the API. {head}'
-        f"from kilocam.client.schemas import {', '.join(types.named)}\n"
+        "from kilocam.client import schemas\n"
         "from kilocam.client.transport import operation\n"
         f"class ClientOperations:\n{''.join(methods)}"
     )
+
+
+def _typed_dicts(named: dict[str, Fields]) -> str:
+    """Their source. An object with all fields of a smaller one extends that one."""
+    sources: dict[str, str] = {}
+
+    def add(name: str) -> None:
+        base = _find_base(named[name], named)
+        own = {
+            key: kind if need else f"NotRequired[{kind}]"
+            for key, kind, need in named[name]
+            if (key, kind, need) not in named.get(base, ())
+        }
+        if base:
+            add(base)
+            lines = "".join(f"    {key}: {kind}\n" for key, kind in own.items())
+            sources[name] = f"class {name}({base}):\n{lines}"
+        else:
+            items = ", ".join(f"{key!r}: {kind}" for key, kind in own.items())
+            sources[name] = f"{name} = TypedDict({name!r}, {{{items}}})\n"
+
+    for name in named:
+        add(name)
+    return "".join(sources.values())
+
+
+def _find_base(fields: Fields, named: dict[str, Fields]) -> str:
+    """The largest object to which a class can add the rest of `fields`; empty without one."""
+    bases = [
+        name
+        for name, shared in named.items()
+        if len(shared) >= _MIN_SHARED_FIELDS
+        and set(shared) < set(fields)
+        and all(n.isidentifier() and not keyword.iskeyword(n) for n, _, _ in {*fields} - {*shared})
+    ]
+    return max(bases, key=lambda name: len(named[name]), default="")
 
 
 def _format(text: str) -> str:
@@ -197,7 +240,7 @@ def _typescript(schemas: Json, signatures: list[Signature]) -> str:
         },
     )
 
-    def record(fields: list[tuple[str, str, bool]]) -> str:
+    def record(fields: Fields) -> str:
         return (
             "{ " + "".join(f"{n}{'' if need else '?'}: {kind}; " for n, kind, need in fields) + "}"
         )

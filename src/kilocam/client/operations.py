@@ -3,156 +3,13 @@
 # mypy: disable-error-code="empty-body, assignment"
 from typing import Any, Literal
 
-from kilocam.client.schemas import (
-    Absence,
-    ActiveCameraList,
-    ActiveHours,
-    AdjacentEventOut,
-    AlertList,
-    AnalysisDetailsOut,
-    AnalysisOut,
-    ApiServerList,
-    AreaSearchOut,
-    AskOut,
-    AuditList,
-    BoxStateIn,
-    BrandList,
-    CameraList,
-    CameraOut,
-    CameraStreamsOut,
-    CardOut,
-    CaseList,
-    CaseOut,
-    CatalogueModelList,
-    CatalogueModelOut,
-    ChangedPerson,
-    Changes,
-    CodeKeyOut,
-    Condition,
-    ConditionChoicesOut,
-    ConditionOut,
-    ControlsOut,
-    CorrectionList,
-    CorrectionOut,
-    CountList,
-    CreatedAlert,
-    DefaultLossOut,
-    DefaultRetentionOut,
-    DeliveryOut,
-    DeviceOut,
-    DigestOut,
-    DiscoveryOut,
-    ErasurePreview,
-    ErasureResult,
-    EvaluatedOut,
-    EventAddressList,
-    EventClassList,
-    EventList,
-    EventOut,
-    FaceSettingsOut,
-    FetchOut,
-    FileToImport,
-    FleetStatusOut,
-    FootageImport,
-    FootageLossOut,
-    FootageOut,
-    FoundStreamsOut,
-    Grant,
-    HealthOut,
-    HeatMapOut,
-    HitList,
-    HourlyCountsOut,
-    HttpsOut,
-    IgnoredAreaList,
-    IgnoredAreaOut,
-    ImportOut,
-    IncidentCount,
-    IncidentDays,
-    IncidentList,
-    InvitationOut,
-    LayoutList,
-    LayoutOut,
-    LetterList,
-    LinkOut,
-    ListedPlate,
-    MachineList,
-    ModelList,
-    MutedCameraList,
-    NewEventAddressOut,
-    NewShareLinkOut,
-    NewTokenOut,
-    NotificationList,
-    NotificationRuleList,
-    NotificationRuleOut,
-    OneEventOut,
-    OperationList,
-    OperationOut,
-    OperationStatus,
-    OperationStatusList,
-    OutputList,
-    PasskeyHandleOut,
-    PersonList,
-    PipelineOut,
-    Plan,
-    PlannedChange,
-    PlanOut,
-    PlateImport,
-    PlateListDetails,
-    PlateLists,
-    PresenceMode,
-    PresetList,
-    PresetOut,
-    PresetTurn,
-    PrivacyOut,
-    ProbeOut,
-    ProblemKindList,
-    PushKeyOut,
-    RemovedPerson,
-    ResultList,
-    RetentionOut,
-    RetentionRuleList,
-    RetentionRuleOut,
-    ReviewedOut,
-    ReviewNotes,
-    RouteOut,
-    RuleConditions,
-    RuleList,
-    RuleOut,
-    RulePreviewOut,
-    SavedList,
-    SavedOut,
-    Schedule,
-    SeenEvents,
-    SeenMark,
-    SimilarList,
-    SiteList,
-    StateBoxList,
-    StateBoxOut,
-    StateExamplesOut,
-    StateHistoryOut,
-    StatePastOut,
-    StatePictureList,
-    StatePictureOut,
-    StorageOut,
-    StreamList,
-    SubStreamOut,
-    TimelineOut,
-    TimeZoneOut,
-    TokenList,
-    Turn,
-    UploadLimits,
-    UserList,
-    UserOut,
-    VideoUpload,
-    WeeklySchedule,
-    ZoneList,
-)
+from kilocam.client import schemas
 from kilocam.client.transport import operation
 
 
 class ClientOperations:
     @operation("GET", "/v1/account")
-    def get_account(self) -> UserOut:
+    def get_account(self) -> schemas.UserOut:
         """Get your own user."""
 
     @operation("PUT", "/v1/account/password")
@@ -160,33 +17,33 @@ class ClientOperations:
         """Change your password; all your sessions end."""
 
     @operation("PUT", "/v1/account/codes")
-    def set_code_key(self, *, current_password: str, key: str, code: str = ...) -> UserOut:
+    def set_code_key(self, *, current_password: str, key: str, code: str = ...) -> schemas.UserOut:
         """Turn one-time codes on or off."""
 
     @operation("POST", "/v1/account/codes")
-    def propose_code_key(self) -> CodeKeyOut:
+    def propose_code_key(self) -> schemas.CodeKeyOut:
         """Get a new key for one-time codes."""
 
     @operation("POST", "/v1/account/passkey-handle")
-    def prepare_passkey(self) -> PasskeyHandleOut:
+    def prepare_passkey(self) -> schemas.PasskeyHandleOut:
         """Get the user handle for your passkeys."""
 
     @operation("POST", "/v1/account/passkeys")
     def add_passkey(
         self, *, challenge: str, credential: dict[str, Any], current_password: str, name: str
-    ) -> UserOut:
+    ) -> schemas.UserOut:
         """Add a passkey."""
 
     @operation("DELETE", "/v1/account/passkeys/{id}")
-    def remove_passkey(self, *, id: str) -> UserOut:
+    def remove_passkey(self, *, id: str) -> schemas.UserOut:
         """Remove a passkey."""
 
     @operation("GET", "/v1/https")
-    def get_https(self) -> HttpsOut:
+    def get_https(self) -> schemas.HttpsOut:
         """Get the address at which phones reach the web UI."""
 
     @operation("PUT", "/v1/https")
-    def set_https(self, *, listen: str) -> HttpsOut:
+    def set_https(self, *, listen: str) -> schemas.HttpsOut:
         """Open or close the HTTPS port; it applies at once."""
 
     @operation("GET", "/v1/https/kilocam.crt")
@@ -194,11 +51,11 @@ class ClientOperations:
         """Get the self-signed certificate for a device."""
 
     @operation("POST", "/v1/session/links")
-    def create_link(self) -> LinkOut:
+    def create_link(self) -> schemas.LinkOut:
         """Create a link that signs a browser in, once."""
 
     @operation("GET", "/v1/sites")
-    def list_sites(self) -> SiteList:
+    def list_sites(self) -> schemas.SiteList:
         """List the sites and regions whose cameras you see."""
 
     @operation("POST", "/v1/tokens")
@@ -208,11 +65,11 @@ class ClientOperations:
         role: Literal["admin", "operator", "viewer", "service", "site"],
         name: str = ...,
         expires_in: str | None = ...,
-    ) -> NewTokenOut:
+    ) -> schemas.NewTokenOut:
         """Create an API token; the answer alone shows it."""
 
     @operation("GET", "/v1/tokens")
-    def list_tokens(self, *, cursor: str | None = ..., limit: int = ...) -> TokenList:
+    def list_tokens(self, *, cursor: str | None = ..., limit: int = ...) -> schemas.TokenList:
         """List the API tokens of a tenant, also revoked ones."""
 
     @operation("DELETE", "/v1/tokens/{id}")
@@ -220,7 +77,7 @@ class ClientOperations:
         """Revoke an API token."""
 
     @operation("GET", "/v1/users")
-    def list_users(self) -> UserList:
+    def list_users(self) -> schemas.UserList:
         """List the users."""
 
     @operation("POST", "/v1/users")
@@ -228,14 +85,14 @@ class ClientOperations:
         self,
         *,
         role: Literal["admin", "operator", "viewer"] | None = ...,
-        grants: list[Grant] = ...,
+        grants: list[schemas.Grant] = ...,
         name: str,
         kind: Literal["person", "screen"] = ...,
-    ) -> InvitationOut:
+    ) -> schemas.InvitationOut:
         """Add a user or a wall screen, and get the invitation."""
 
     @operation("POST", "/v1/users/{id}/invitation")
-    def renew_invitation(self, *, id: str) -> InvitationOut:
+    def renew_invitation(self, *, id: str) -> schemas.InvitationOut:
         """Invite a user again, also to reset a password."""
 
     @operation("PATCH", "/v1/users/{id}")
@@ -244,9 +101,9 @@ class ClientOperations:
         *,
         id: str,
         role: Literal["admin", "operator", "viewer"] | None = ...,
-        grants: list[Grant] = ...,
+        grants: list[schemas.Grant] = ...,
         enabled: bool = ...,
-    ) -> UserOut:
+    ) -> schemas.UserOut:
         """Change the permissions of a user, or disable the user."""
 
     @operation("DELETE", "/v1/users/{id}")
@@ -254,7 +111,9 @@ class ClientOperations:
         """Remove a user with private layouts, rules and links."""
 
     @operation("GET", "/v1/notifications")
-    def list_notifications(self, *, cursor: str | None = ..., limit: int = ...) -> NotificationList:
+    def list_notifications(
+        self, *, cursor: str | None = ..., limit: int = ...
+    ) -> schemas.NotificationList:
         """List your notifications."""
 
     @operation("POST", "/v1/notifications/acknowledge")
@@ -262,7 +121,7 @@ class ClientOperations:
         """Mark notifications as seen."""
 
     @operation("GET", "/v1/push")
-    def get_push_key(self) -> PushKeyOut:
+    def get_push_key(self) -> schemas.PushKeyOut:
         """Get the key for web push."""
 
     @operation("POST", "/v1/push")
@@ -274,11 +133,11 @@ class ClientOperations:
         """Mark events as reviewed, for yourself."""
 
     @operation("GET", "/v1/reviewed")
-    def list_reviewed(self, *, events: str) -> ReviewedOut:
+    def list_reviewed(self, *, events: str) -> schemas.ReviewedOut:
         """Find out which of some events you have reviewed."""
 
     @operation("GET", "/v1/muted-cameras")
-    def list_muted_cameras(self) -> MutedCameraList:
+    def list_muted_cameras(self) -> schemas.MutedCameraList:
         """List the cameras whose notifications are off."""
 
     @operation("PUT", "/v1/muted-cameras/{id}")
@@ -290,11 +149,11 @@ class ClientOperations:
         """Switch a camera's notifications on again."""
 
     @operation("GET", "/v1/conditions/choices")
-    def list_condition_choices(self) -> ConditionChoicesOut:
+    def list_condition_choices(self) -> schemas.ConditionChoicesOut:
         """List the sounds and names that an alert can have."""
 
     @operation("GET", "/v1/notification-rules")
-    def list_notification_rules(self) -> NotificationRuleList:
+    def list_notification_rules(self) -> schemas.NotificationRuleList:
         """List notification rules, and get the mode."""
 
     @operation("PUT", "/v1/notification-rules/{id}")
@@ -321,14 +180,14 @@ class ClientOperations:
         states: list[str] = ...,
         faces: list[str] = ...,
         names: list[str] = ...,
-        hours: ActiveHours = ...,
-        schedule: WeeklySchedule | None = ...,
+        hours: schemas.ActiveHours = ...,
+        schedule: schemas.WeeklySchedule | None = ...,
         timezone: str = ...,
         min_seconds: int = ...,
         description: str = ...,
         rules: list[str] = ...,
         direction: Literal["", "left_to_right", "right_to_left"] = ...,
-        absence: Absence | None = ...,
+        absence: schemas.Absence | None = ...,
         problems: list[str] = ...,
         name: str,
         trigger: Literal["event", "search", "health"] = ...,
@@ -338,13 +197,13 @@ class ClientOperations:
         quiet_s: int = ...,
         per_camera: bool = ...,
         webhook: str | None = ...,
-        turn: PresetTurn | None = ...,
+        turn: schemas.PresetTurn | None = ...,
         user: str = ...,
         paused_until: str | None = ...,
         services: list[str] | None = ...,
         language: str = ...,
         other_language: str = ...,
-    ) -> NotificationRuleOut:
+    ) -> schemas.NotificationRuleOut:
         """Save or pause a notification rule."""
 
     @operation("DELETE", "/v1/notification-rules/{id}")
@@ -352,29 +211,34 @@ class ClientOperations:
         """Remove a notification rule."""
 
     @operation("POST", "/v1/notification-rules/{id}/test")
-    def send_test_notification(self, *, id: str) -> DeliveryOut:
+    def send_test_notification(self, *, id: str) -> schemas.DeliveryOut:
         """Test the receivers and actions of a rule."""
 
     @operation("POST", "/v1/notification-previews")
-    def preview_notification_rule(self, *, rule: RuleConditions) -> RulePreviewOut:
+    def preview_notification_rule(self, *, rule: schemas.RuleConditions) -> schemas.RulePreviewOut:
         """Count a rule's messages for the last week."""
 
     @operation("GET", "/v1/zones")
-    def list_zones(self) -> ZoneList:
+    def list_zones(self) -> schemas.ZoneList:
         """List the zones that notification rules can name."""
 
     @operation("PUT", "/v1/mode")
-    def set_mode(self, *, mode: Literal["home", "away"]) -> PresenceMode:
+    def set_mode(self, *, mode: Literal["home", "away"]) -> schemas.PresenceMode:
         """Switch between home and away."""
 
     @operation("GET", "/v1/searches")
-    def list_searches(self) -> SavedList:
+    def list_searches(self) -> schemas.SavedList:
         """List saved searches."""
 
     @operation("POST", "/v1/searches")
     def save_search(
-        self, *, timezone: str = ..., name: str, query: str = ..., condition: Condition | None = ...
-    ) -> SavedOut:
+        self,
+        *,
+        timezone: str = ...,
+        name: str,
+        query: str = ...,
+        condition: schemas.Condition | None = ...,
+    ) -> schemas.SavedOut:
         """Save a search; each new event that matches is an alert."""
 
     @operation("DELETE", "/v1/searches/{name}")
@@ -382,13 +246,13 @@ class ClientOperations:
         """Remove a saved search and its alerts."""
 
     @operation("GET", "/v1/alerts")
-    def list_alerts(self, *, after: int | None = ..., limit: int = ...) -> AlertList:
+    def list_alerts(self, *, after: int | None = ..., limit: int = ...) -> schemas.AlertList:
         """List the alerts of saved searches."""
 
     @operation("POST", "/v1/alerts")
     def create_alert(
-        self, *, timezone: str = ..., name: str, plan: Plan, user: str = ...
-    ) -> CreatedAlert:
+        self, *, timezone: str = ..., name: str, plan: schemas.Plan, user: str = ...
+    ) -> schemas.CreatedAlert:
         """Confirm an alert that ask has proposed, and be notified."""
 
     @operation("POST", "/v1/ask")
@@ -398,18 +262,18 @@ class ClientOperations:
         region: str = ...,
         timezone: str = ...,
         question: str = ...,
-        plan: Plan | None = ...,
-        previous: Plan | None = ...,
-        history: list[Turn] = ...,
+        plan: schemas.Plan | None = ...,
+        previous: schemas.Plan | None = ...,
+        history: list[schemas.Turn] = ...,
         language: str = ...,
         last_visit: str | None = ...,
-    ) -> AskOut:
+    ) -> schemas.AskOut:
         """Answer a question, summarise a time or propose an alert, with its footage."""
 
     @operation("POST", "/v1/conditions/read")
     def read_condition(
         self, *, timezone: str = ..., text: str, language: str = ...
-    ) -> ConditionOut:
+    ) -> schemas.ConditionOut:
         """Read an alert in plain words; nothing is saved."""
 
     @operation("GET", "/v1/audit")
@@ -423,7 +287,7 @@ class ClientOperations:
         merged: bool = ...,
         cursor: str | None = ...,
         limit: int = ...,
-    ) -> AuditList:
+    ) -> schemas.AuditList:
         """List views, exports and changes, with authors."""
 
     @operation("GET", "/v1/audit.csv")
@@ -444,7 +308,7 @@ class ClientOperations:
         site: str = ...,
         idempotency_key: str | None = ...,
         body: bytes,
-    ) -> ImportOut:
+    ) -> schemas.ImportOut:
         """Add and change cameras from a CSV file."""
 
     @operation("POST", "/v1/cameras.csv", {"idempotency_key": "Idempotency-Key"}, is_async=True)
@@ -455,15 +319,15 @@ class ClientOperations:
         site: str = ...,
         idempotency_key: str | None = ...,
         body: bytes,
-    ) -> OperationStatus:
+    ) -> schemas.OperationStatus:
         """Begin `import_cameras` as an operation."""
 
     @operation("POST", "/v1/cameras/discover")
-    def discover_cameras(self, *, network: str = ..., site: str = ...) -> DiscoveryOut:
+    def discover_cameras(self, *, network: str = ..., site: str = ...) -> schemas.DiscoveryOut:
         """Find the ONVIF cameras of a network; not for further tenants."""
 
     @operation("GET", "/v1/brands")
-    def list_brands(self) -> BrandList:
+    def list_brands(self) -> schemas.BrandList:
         """List the brands of cameras with known addresses."""
 
     @operation("POST", "/v1/probe")
@@ -476,7 +340,7 @@ class ClientOperations:
         user: str = ...,
         password: str = ...,
         site: str = ...,
-    ) -> ProbeOut:
+    ) -> schemas.ProbeOut:
         """Test an address: get a picture, codecs and advice."""
 
     @operation("POST", "/v1/cameras/probe")
@@ -489,25 +353,25 @@ class ClientOperations:
         user: str = ...,
         password: str = ...,
         site: str = ...,
-    ) -> FoundStreamsOut:
+    ) -> schemas.FoundStreamsOut:
         """Find and test the streams of a camera, by its host or its ONVIF address."""
 
     @operation("POST", "/v1/cameras/{id}/sub-stream")
     def find_sub_stream(
         self, *, id: str, use: Literal["never", "without_advice", "always"] = ...
-    ) -> SubStreamOut:
+    ) -> schemas.SubStreamOut:
         """Find a camera's sub stream, check that it shows the same scene, and use it."""
 
     @operation("GET", "/v1/storage")
-    def get_storage(self) -> StorageOut:
+    def get_storage(self) -> schemas.StorageOut:
         """Get the default retention and the space for footage."""
 
     @operation("GET", "/v1/cameras/{id}/card")
-    def get_card(self, *, id: str) -> CardOut:
+    def get_card(self, *, id: str) -> schemas.CardOut:
         """Get the gaps that were filled from a camera's SD card."""
 
     @operation("GET", "/v1/cameras/{id}/controls")
-    def get_controls(self, *, id: str) -> ControlsOut:
+    def get_controls(self, *, id: str) -> schemas.ControlsOut:
         """Find out whether a camera can turn, zoom and talk."""
 
     @operation("POST", "/v1/cameras/{id}/ptz/move")
@@ -531,27 +395,27 @@ class ClientOperations:
         """Turn a camera to its home position."""
 
     @operation("GET", "/v1/cameras/{id}/presets")
-    def list_presets(self, *, id: str) -> PresetList:
+    def list_presets(self, *, id: str) -> schemas.PresetList:
         """List the positions that a camera has stored."""
 
     @operation("POST", "/v1/cameras/{id}/presets")
-    def save_preset(self, *, id: str, name: str) -> PresetOut:
+    def save_preset(self, *, id: str, name: str) -> schemas.PresetOut:
         """Store the present position of a camera in it."""
 
     @operation("POST", "/v1/cameras/{id}/ptz/preset")
-    def go_to_preset(self, *, id: str, preset: str) -> PresetOut:
+    def go_to_preset(self, *, id: str, preset: str) -> schemas.PresetOut:
         """Turn a camera to a stored position."""
 
     @operation("DELETE", "/v1/cameras/{id}/presets/{preset}")
-    def remove_preset(self, *, id: str, preset: str) -> PresetOut:
+    def remove_preset(self, *, id: str, preset: str) -> schemas.PresetOut:
         """Remove a stored position from a camera."""
 
     @operation("GET", "/v1/cameras/{id}/device")
-    def get_device(self, *, id: str) -> DeviceOut:
+    def get_device(self, *, id: str) -> schemas.DeviceOut:
         """Get a camera's ONVIF device: model, clock and detections."""
 
     @operation("GET", "/v1/cameras")
-    def list_cameras(self, *, cursor: str | None = ..., limit: int = ...) -> CameraList:
+    def list_cameras(self, *, cursor: str | None = ..., limit: int = ...) -> schemas.CameraList:
         """List the cameras with their state."""
 
     @operation("POST", "/v1/cameras")
@@ -581,15 +445,15 @@ class ClientOperations:
         enabled: bool = ...,
         weight: float = ...,
         site: str = ...,
-    ) -> CameraOut:
+    ) -> schemas.CameraOut:
         """Add a camera and record it."""
 
     @operation("GET", "/v1/status")
-    def get_status(self, *, cursor: str | None = ..., limit: int = ...) -> FleetStatusOut:
+    def get_status(self, *, cursor: str | None = ..., limit: int = ...) -> schemas.FleetStatusOut:
         """Get the state of all recorded cameras; works without the database."""
 
     @operation("GET", "/v1/cameras/{id}")
-    def get_camera(self, *, id: str) -> CameraOut:
+    def get_camera(self, *, id: str) -> schemas.CameraOut:
         """Get the settings and the state of a camera."""
 
     @operation("PATCH", "/v1/cameras/{id}")
@@ -619,7 +483,7 @@ class ClientOperations:
         enabled: bool = ...,
         weight: float = ...,
         version: int | None = ...,
-    ) -> CameraOut:
+    ) -> schemas.CameraOut:
         """Change a camera."""
 
     @operation("DELETE", "/v1/cameras/{id}")
@@ -627,15 +491,15 @@ class ClientOperations:
         """Remove a camera; its footage stays until its retention ends."""
 
     @operation("GET", "/v1/cameras/{id}/pipeline")
-    def get_pipeline(self, *, id: str) -> PipelineOut:
+    def get_pipeline(self, *, id: str) -> schemas.PipelineOut:
         """Get the GStreamer pipeline of a camera as a graph."""
 
     @operation("POST", "/v1/cameras/{id}/restore")
-    def restore_camera(self, *, id: str, version: int, site: str = ...) -> CameraOut:
+    def restore_camera(self, *, id: str, version: int, site: str = ...) -> schemas.CameraOut:
         """Undo a change or the removal of a camera; name, groups and classes stay."""
 
     @operation("GET", "/v1/layouts")
-    def list_layouts(self) -> LayoutList:
+    def list_layouts(self) -> schemas.LayoutList:
         """List shared layouts and your own."""
 
     @operation("PUT", "/v1/layouts/{id}")
@@ -647,7 +511,7 @@ class ClientOperations:
         cameras: list[str],
         shared: bool = ...,
         positions: dict[str, list[float]] = ...,
-    ) -> LayoutOut:
+    ) -> schemas.LayoutOut:
         """Save a layout."""
 
     @operation("DELETE", "/v1/layouts/{id}")
@@ -663,7 +527,7 @@ class ClientOperations:
         """Get the site plan of a layout."""
 
     @operation("GET", "/v1/cameras/{id}/streams")
-    def get_streams(self, *, id: str) -> CameraStreamsOut:
+    def get_streams(self, *, id: str) -> schemas.CameraStreamsOut:
         """List the main and the sub stream of a camera with their size and cost."""
 
     @operation("POST", "/v1/cases", {"idempotency_key": "Idempotency-Key"})
@@ -679,7 +543,7 @@ class ClientOperations:
         note: str = ...,
         event: str | None = ...,
         masked: bool = ...,
-    ) -> CaseOut:
+    ) -> schemas.CaseOut:
         """Keep footage in a case, safe from retention."""
 
     @operation("POST", "/v1/cases", {"idempotency_key": "Idempotency-Key"}, is_async=True)
@@ -695,11 +559,11 @@ class ClientOperations:
         note: str = ...,
         event: str | None = ...,
         masked: bool = ...,
-    ) -> OperationStatus:
+    ) -> schemas.OperationStatus:
         """Begin `keep_footage` as an operation."""
 
     @operation("GET", "/v1/cases")
-    def list_cases(self) -> CaseList:
+    def list_cases(self) -> schemas.CaseList:
         """List cases with their kept clips, events and notes."""
 
     @operation("DELETE", "/v1/cases/{id}")
@@ -707,7 +571,7 @@ class ClientOperations:
         """Delete a case with its clips and links, for good."""
 
     @operation("POST", "/v1/cases/{id}/notes")
-    def add_case_note(self, *, id: str, text: str) -> CaseOut:
+    def add_case_note(self, *, id: str, text: str) -> schemas.CaseOut:
         """Add a note to a case."""
 
     @operation("GET", "/v1/cases/{id}/clips/{clip}")
@@ -729,47 +593,47 @@ class ClientOperations:
     )
     def start_export_case(
         self, *, id: str, language: str = ..., idempotency_key: str | None = ...
-    ) -> OperationStatus:
+    ) -> schemas.OperationStatus:
         """Begin `export_case` as an operation."""
 
     @operation("POST", "/v1/cases/{id}/links")
     def share_case(
         self, *, id: str, name: str, expires_in: str = ..., password: str = ...
-    ) -> NewShareLinkOut:
+    ) -> schemas.NewShareLinkOut:
         """Create a link that shows outsiders the clips of a case."""
 
     @operation("DELETE", "/v1/cases/{id}/links/{link}")
-    def revoke_share_link(self, *, id: str, link: str) -> CaseOut:
+    def revoke_share_link(self, *, id: str, link: str) -> schemas.CaseOut:
         """End a link to a case now."""
 
     @operation("GET", "/v1/events/{id}/erasure")
-    def preview_event_erasure(self, *, id: str) -> ErasurePreview:
+    def preview_event_erasure(self, *, id: str) -> schemas.ErasurePreview:
         """Show what the erasure of an event would delete."""
 
     @operation("GET", "/v1/cameras/{id}/erasure")
-    def preview_footage_erasure(self, *, id: str, from_: str, to: str) -> ErasurePreview:
+    def preview_footage_erasure(self, *, id: str, from_: str, to: str) -> schemas.ErasurePreview:
         """Show what the erasure of a time would delete."""
 
     @operation("DELETE", "/v1/events/{id}", {"idempotency_key": "Idempotency-Key"})
     def erase_event(
         self, *, id: str, reason: str, idempotency_key: str | None = ...
-    ) -> ErasureResult:
+    ) -> schemas.ErasureResult:
         """Erase the time of an event for good, with all else in it."""
 
     @operation("DELETE", "/v1/events/{id}", {"idempotency_key": "Idempotency-Key"}, is_async=True)
     def start_erase_event(
         self, *, id: str, reason: str, idempotency_key: str | None = ...
-    ) -> OperationStatus:
+    ) -> schemas.OperationStatus:
         """Begin `erase_event` as an operation."""
 
     @operation("GET", "/v1/events/{id}")
-    def get_event(self, *, id: str) -> OneEventOut:
+    def get_event(self, *, id: str) -> schemas.OneEventOut:
         """Get an event with the track of its object."""
 
     @operation("DELETE", "/v1/cameras/{id}/footage", {"idempotency_key": "Idempotency-Key"})
     def erase_footage(
         self, *, id: str, from_: str, to: str, reason: str, idempotency_key: str | None = ...
-    ) -> ErasureResult:
+    ) -> schemas.ErasureResult:
         """Erase a time of a camera for good, with its events."""
 
     @operation(
@@ -777,11 +641,11 @@ class ClientOperations:
     )
     def start_erase_footage(
         self, *, id: str, from_: str, to: str, reason: str, idempotency_key: str | None = ...
-    ) -> OperationStatus:
+    ) -> schemas.OperationStatus:
         """Begin `erase_footage` as an operation."""
 
     @operation("GET", "/v1/cameras/{id}/footage")
-    def get_footage(self, *, id: str, from_: str, to: str) -> FootageOut:
+    def get_footage(self, *, id: str, from_: str, to: str) -> schemas.FootageOut:
         """List the recorded ranges of a camera, and its gaps with their causes."""
 
     @operation("POST", "/v1/cameras/{id}/imports/shift", {"idempotency_key": "Idempotency-Key"})
@@ -794,7 +658,7 @@ class ClientOperations:
         start: str | None = ...,
         from_: str | None = ...,
         to: str | None = ...,
-    ) -> FootageImport:
+    ) -> schemas.FootageImport:
         """Move imported footage with its events to another time, and erase the old time."""
 
     @operation(
@@ -812,7 +676,7 @@ class ClientOperations:
         start: str | None = ...,
         from_: str | None = ...,
         to: str | None = ...,
-    ) -> OperationStatus:
+    ) -> schemas.OperationStatus:
         """Begin `shift_imported_footage` as an operation."""
 
     @operation("POST", "/v1/events")
@@ -824,7 +688,7 @@ class ClientOperations:
         start: str | None = ...,
         end: str | None = ...,
         text: str | None = ...,
-    ) -> EventOut:
+    ) -> schemas.EventOut:
         """Add an event of another system, such as a doorbell or a till."""
 
     @operation("GET", "/v1/events")
@@ -847,13 +711,13 @@ class ClientOperations:
         limit: int = ...,
         cursor: str | None = ...,
         region: str = ...,
-    ) -> EventList:
+    ) -> schemas.EventList:
         """List events, newest first."""
 
     @operation("POST", "/v1/analysis/skipped", {"idempotency_key": "Idempotency-Key"})
     def analyse_windows(
         self, *, idempotency_key: str | None = ..., cameras: list[str] = ..., from_: str, to: str
-    ) -> OperationStatus:
+    ) -> schemas.OperationStatus:
         """Analyse stored footage that was skipped under overload or in an outage."""
 
     @operation(
@@ -861,7 +725,7 @@ class ClientOperations:
     )
     def evaluate_rule(
         self, *, id: str, name: str, idempotency_key: str | None = ..., from_: str, to: str
-    ) -> EvaluatedOut:
+    ) -> schemas.EvaluatedOut:
         """Apply a rule to earlier events."""
 
     @operation(
@@ -872,7 +736,7 @@ class ClientOperations:
     )
     def start_evaluate_rule(
         self, *, id: str, name: str, idempotency_key: str | None = ..., from_: str, to: str
-    ) -> OperationStatus:
+    ) -> schemas.OperationStatus:
         """Begin `evaluate_rule` as an operation."""
 
     @operation("POST", "/v1/operations/plan")
@@ -884,7 +748,7 @@ class ClientOperations:
         cameras: list[str] = ...,
         from_: str,
         to: str,
-    ) -> PlanOut:
+    ) -> schemas.PlanOut:
         """Estimate a back-fill, which analyses stored footage for other classes."""
 
     @operation("POST", "/v1/operations", {"idempotency_key": "Idempotency-Key"})
@@ -897,21 +761,23 @@ class ClientOperations:
         cameras: list[str] = ...,
         from_: str,
         to: str,
-    ) -> OperationOut:
+    ) -> schemas.OperationOut:
         """Start a back-fill; Location names its state."""
 
     @operation("GET", "/v1/operations")
-    def list_operations(self, *, kind: str = ...) -> OperationList | OperationStatusList:
+    def list_operations(
+        self, *, kind: str = ...
+    ) -> schemas.OperationList | schemas.OperationStatusList:
         """List long operations with their state."""
 
     @operation("GET", "/v1/event-addresses")
-    def list_event_addresses(self) -> EventAddressList:
+    def list_event_addresses(self) -> schemas.EventAddressList:
         """List the event addresses, without their secrets."""
 
     @operation("POST", "/v1/event-addresses")
     def create_event_address(
         self, *, camera: str, class_: str, name: str | None = ...
-    ) -> NewEventAddressOut:
+    ) -> schemas.NewEventAddressOut:
         """Create a secret address that adds one class of event to one camera."""
 
     @operation("DELETE", "/v1/event-addresses/{id}")
@@ -919,7 +785,7 @@ class ClientOperations:
         """Revoke an event address."""
 
     @operation("GET", "/v1/event-classes")
-    def list_event_classes(self) -> EventClassList:
+    def list_event_classes(self) -> schemas.EventClassList:
         """List the classes of events from outside."""
 
     @operation("GET", "/v1/events/poll")
@@ -931,21 +797,21 @@ class ClientOperations:
         after: str = ...,
         wait: float = ...,
         region: str = ...,
-    ) -> Changes:
+    ) -> schemas.Changes:
         """Get events that changed since a cursor; waits for new ones (long polling)."""
 
     @operation("GET", "/v1/plate-lists")
-    def list_plate_lists(self) -> PlateLists:
+    def list_plate_lists(self) -> schemas.PlateLists:
         """List the lists of known number plates."""
 
     @operation("GET", "/v1/plate-lists/{id}")
-    def get_plate_list(self, *, id: str) -> PlateListDetails:
+    def get_plate_list(self, *, id: str) -> schemas.PlateListDetails:
         """Get the plates and names of a list."""
 
     @operation("PUT", "/v1/plate-lists/{id}")
     def put_plate_list(
-        self, *, id: str, name: str, entries: list[ListedPlate] | None = ...
-    ) -> PlateListDetails:
+        self, *, id: str, name: str, entries: list[schemas.ListedPlate] | None = ...
+    ) -> schemas.PlateListDetails:
         """Save a list of known number plates."""
 
     @operation("DELETE", "/v1/plate-lists/{id}")
@@ -964,15 +830,15 @@ class ClientOperations:
         take: Literal["allowed", "blocked"] = ...,
         date_order: Literal["dmy", "mdy", "ymd"] | None = ...,
         body: bytes,
-    ) -> PlateImport:
+    ) -> schemas.PlateImport:
         """Add the plates of a CSV file or a text to a list."""
 
     @operation("GET", "/v1/cameras/{id}/rules")
-    def list_rules(self, *, id: str) -> RuleList:
+    def list_rules(self, *, id: str) -> schemas.RuleList:
         """List the lines, zones, masks and other rules of a camera."""
 
     @operation("GET", "/v1/cameras/{id}/rules/{name}")
-    def get_rule(self, *, id: str, name: str) -> RuleOut:
+    def get_rule(self, *, id: str, name: str) -> schemas.RuleOut:
         """Get a rule of a camera."""
 
     @operation("PUT", "/v1/cameras/{id}/rules/{name}")
@@ -993,9 +859,9 @@ class ClientOperations:
         ground: list[list[float]] | None = ...,
         above_kmh: float | None = ...,
         classes: list[str] = ...,
-        schedule: Schedule | None = ...,
+        schedule: schemas.Schedule | None = ...,
         title: str = ...,
-    ) -> RuleOut:
+    ) -> schemas.RuleOut:
         """Create or change a rule; it applies to new footage."""
 
     @operation("DELETE", "/v1/cameras/{id}/rules/{name}")
@@ -1012,11 +878,11 @@ class ClientOperations:
         to: str | None = ...,
         limit: int = ...,
         cursor: str | None = ...,
-    ) -> HitList:
+    ) -> schemas.HitList:
         """List the results of a camera's rules, newest first."""
 
     @operation("GET", "/v1/cameras/{id}/counts")
-    def count_hits(self, *, id: str, from_: str, to: str, rule: str = ...) -> CountList:
+    def count_hits(self, *, id: str, from_: str, to: str, rule: str = ...) -> schemas.CountList:
         """Count the results of a camera's rules by direction and class."""
 
     @operation("GET", "/v1/operations/{id}/file")
@@ -1026,7 +892,7 @@ class ClientOperations:
     @operation("POST", "/v1/cameras/{id}/fetch", {"idempotency_key": "Idempotency-Key"})
     def fetch_footage(
         self, *, id: str, idempotency_key: str | None = ..., from_: str, to: str
-    ) -> FetchOut:
+    ) -> schemas.FetchOut:
         """Fetch footage of a camera from its site."""
 
     @operation(
@@ -1034,11 +900,11 @@ class ClientOperations:
     )
     def start_fetch_footage(
         self, *, id: str, idempotency_key: str | None = ..., from_: str, to: str
-    ) -> OperationStatus:
+    ) -> schemas.OperationStatus:
         """Begin `fetch_footage` as an operation."""
 
     @operation("GET", "/v1/fetches/{id}")
-    def get_fetch(self, *, id: str) -> FetchOut:
+    def get_fetch(self, *, id: str) -> schemas.FetchOut:
         """Get the progress of a fetch of footage from a site."""
 
     @operation("GET", "/v1/cameras/{id}/hls/index.m3u8")
@@ -1098,7 +964,7 @@ class ClientOperations:
         quality: Literal["full", "low"] = ...,
         h265: Literal["no", "yes"] = ...,
         idempotency_key: str | None = ...,
-    ) -> OperationStatus:
+    ) -> schemas.OperationStatus:
         """Begin `get_clip` as an operation."""
 
     @operation("GET", "/v1/cameras/{id}/timelapse.mp4", {"idempotency_key": "Idempotency-Key"})
@@ -1129,7 +995,7 @@ class ClientOperations:
         flat: str = ...,
         seconds: float = ...,
         idempotency_key: str | None = ...,
-    ) -> OperationStatus:
+    ) -> schemas.OperationStatus:
         """Begin `get_timelapse` as an operation."""
 
     @operation("POST", "/v1/cameras/{id}/imports", {"idempotency_key": "Idempotency-Key"})
@@ -1138,9 +1004,9 @@ class ClientOperations:
         *,
         id: str,
         idempotency_key: str | None = ...,
-        files: list[FileToImport],
+        files: list[schemas.FileToImport],
         name: str = ...,
-    ) -> FootageImport:
+    ) -> schemas.FootageImport:
         """Store and analyse uploaded video files as a camera's past."""
 
     @operation(
@@ -1151,17 +1017,19 @@ class ClientOperations:
         *,
         id: str,
         idempotency_key: str | None = ...,
-        files: list[FileToImport],
+        files: list[schemas.FileToImport],
         name: str = ...,
-    ) -> OperationStatus:
+    ) -> schemas.OperationStatus:
         """Begin `import_footage` as an operation."""
 
     @operation("GET", "/v1/uploads/limits")
-    def get_upload_limits(self) -> UploadLimits:
+    def get_upload_limits(self) -> schemas.UploadLimits:
         """Get the largest size of a video file to import."""
 
     @operation("POST", "/v1/uploads")
-    def upload_video(self, *, name: str = ..., fps: float | None = ..., body: bytes) -> VideoUpload:
+    def upload_video(
+        self, *, name: str = ..., fps: float | None = ..., body: bytes
+    ) -> schemas.VideoUpload:
         """Upload a video file of up to 64 GB for an import, and get its length and start."""
 
     @operation("DELETE", "/v1/uploads/{id}")
@@ -1169,11 +1037,11 @@ class ClientOperations:
         """Delete an uploaded file that you do not want to import."""
 
     @operation("GET", "/v1/health")
-    def get_health(self, *, brief: bool = ...) -> HealthOut:
+    def get_health(self, *, brief: bool = ...) -> schemas.HealthOut:
         """Get what is wrong and since when; works without the database."""
 
     @operation("GET", "/v1/problem-kinds")
-    def list_problem_kinds(self, *, language: str = ...) -> ProblemKindList:
+    def list_problem_kinds(self, *, language: str = ...) -> schemas.ProblemKindList:
         """List the kinds of problems that alerts can name."""
 
     @operation("GET", "/v1/cameras/{id}/still.jpg")
@@ -1181,11 +1049,11 @@ class ClientOperations:
         """Get the last key frame of a camera, also of an offline one."""
 
     @operation("GET", "/v1/active-cameras")
-    def list_active_cameras(self, *, region: str = ...) -> ActiveCameraList:
+    def list_active_cameras(self, *, region: str = ...) -> schemas.ActiveCameraList:
         """List the cameras in which an object moves now."""
 
     @operation("GET", "/v1/outputs")
-    def list_outputs(self) -> OutputList:
+    def list_outputs(self) -> schemas.OutputList:
         """List outputs with their settings and their state."""
 
     @operation("POST", "/v1/outputs")
@@ -1233,21 +1101,21 @@ class ClientOperations:
         """Remove an output with its dead letters."""
 
     @operation("GET", "/v1/streams")
-    def list_streams(self) -> StreamList:
+    def list_streams(self) -> schemas.StreamList:
         """List outputs with their state."""
 
     @operation("GET", "/v1/streams/{name}/letters")
-    def list_letters(self, *, name: str, limit: int = ...) -> LetterList:
+    def list_letters(self, *, name: str, limit: int = ...) -> schemas.LetterList:
         """List events that the receiver of an output refused, newest first."""
 
     @operation("POST", "/v1/streams/{name}/letters/resend", {"idempotency_key": "Idempotency-Key"})
     def resend_dead_letters(
         self, *, name: str, idempotency_key: str | None = ...
-    ) -> OperationStatus:
+    ) -> schemas.OperationStatus:
         """Send the refused events of an output again."""
 
     @operation("GET", "/v1/faces")
-    def get_face_settings(self, *, language: str = ...) -> FaceSettingsOut:
+    def get_face_settings(self, *, language: str = ...) -> schemas.FaceSettingsOut:
         """Get the cameras that recognise faces, and the notice."""
 
     @operation("PUT", "/v1/faces")
@@ -1258,19 +1126,23 @@ class ClientOperations:
         viewers_see_names: bool | None = ...,
         outputs_get_names: bool | None = ...,
         accept_notice: bool = ...,
-    ) -> FaceSettingsOut:
+    ) -> schemas.FaceSettingsOut:
         """Choose the cameras that recognise faces."""
 
     @operation("GET", "/v1/people")
-    def list_people(self) -> PersonList:
+    def list_people(self) -> schemas.PersonList:
         """List the people who are known by their faces."""
 
     @operation("POST", "/v1/people/from-photo")
-    def enrol_from_photo(self, *, language: str = ..., name: str, body: bytes) -> ChangedPerson:
+    def enrol_from_photo(
+        self, *, language: str = ..., name: str, body: bytes
+    ) -> schemas.ChangedPerson:
         """Add a known person, or a further face, from a photo."""
 
     @operation("POST", "/v1/people/from-event")
-    def enrol_from_event(self, *, language: str = ..., name: str, event_id: str) -> ChangedPerson:
+    def enrol_from_event(
+        self, *, language: str = ..., name: str, event_id: str
+    ) -> schemas.ChangedPerson:
         """Add a known person, or a further face, from an event."""
 
     @operation("DELETE", "/v1/events/{id}/name")
@@ -1278,11 +1150,11 @@ class ClientOperations:
         """Take a wrong name from an event."""
 
     @operation("PATCH", "/v1/people/{id}")
-    def rename_person(self, *, id: str, name: str) -> ChangedPerson:
+    def rename_person(self, *, id: str, name: str) -> schemas.ChangedPerson:
         """Rename a known person."""
 
     @operation("DELETE", "/v1/people/{id}")
-    def remove_person(self, *, id: str) -> RemovedPerson:
+    def remove_person(self, *, id: str) -> schemas.RemovedPerson:
         """Remove a known person, also from all events."""
 
     @operation("GET", "/v1/people/{id}/photos/{photo_id}")
@@ -1290,19 +1162,19 @@ class ClientOperations:
         """Get a photo of a known person."""
 
     @operation("DELETE", "/v1/people/{id}/photos/{photo_id}")
-    def remove_person_photo(self, *, id: str, photo_id: str) -> ChangedPerson:
+    def remove_person_photo(self, *, id: str, photo_id: str) -> schemas.ChangedPerson:
         """Remove a photo of a known person, with its vector."""
 
     @operation("GET", "/v1/cameras/{id}/analysis")
     def get_analysis_details(
         self, *, id: str, from_: str, to: str, windows: bool = ...
-    ) -> AnalysisDetailsOut:
+    ) -> schemas.AnalysisDetailsOut:
         """Get the tracks, motion and boxes of a moment, and why no event opened."""
 
     @operation("GET", "/v1/timeline")
     def get_timeline(
         self, *, camera: str, class_: str = ..., from_: str, to: str, steps: int = ...
-    ) -> TimelineOut:
+    ) -> schemas.TimelineOut:
         """Get the events of some cameras as marks for a timeline."""
 
     @operation("GET", "/v1/timeline/adjacent")
@@ -1313,13 +1185,13 @@ class ClientOperations:
         class_: str = ...,
         from_: str,
         direction: Literal["next", "previous"] = ...,
-    ) -> AdjacentEventOut:
+    ) -> schemas.AdjacentEventOut:
         """Get the next or previous event of some cameras."""
 
     @operation("GET", "/v1/cameras/{id}/passages")
     def search_area(
         self, *, id: str, from_: str, to: str, part: str, limit: int = ...
-    ) -> AreaSearchOut:
+    ) -> schemas.AreaSearchOut:
         """List the objects that passed a part of the picture."""
 
     @operation("GET", "/v1/charts/hours")
@@ -1335,7 +1207,7 @@ class ClientOperations:
         group: str = ...,
         usual: bool = ...,
         region: str = ...,
-    ) -> HourlyCountsOut:
+    ) -> schemas.HourlyCountsOut:
         """Count a day's events by hour, beside a usual day."""
 
     @operation("GET", "/v1/charts/hours.csv")
@@ -1364,17 +1236,17 @@ class ClientOperations:
         class_: str = ...,
         zone: str = ...,
         line: str = ...,
-    ) -> HeatMapOut:
+    ) -> schemas.HeatMapOut:
         """Count a day's tracks in each part of a camera's picture."""
 
     @operation("GET", "/v1/digest")
-    def show_digest(self, *, day: str | None = ...) -> DigestOut:
+    def show_digest(self, *, day: str | None = ...) -> schemas.DigestOut:
         """Get the digest of a day: what was unusual, totals, gaps."""
 
     @operation("PUT", "/v1/cameras/{id}/corrections/{event_id}")
     def correct_event(
         self, *, id: str, event_id: str, class_: str | None = ..., dismissed: bool = ...
-    ) -> CorrectionOut:
+    ) -> schemas.CorrectionOut:
         """Give an event another class, or dismiss it."""
 
     @operation("DELETE", "/v1/cameras/{id}/corrections/{event_id}")
@@ -1384,7 +1256,7 @@ class ClientOperations:
     @operation("GET", "/v1/cameras/{id}/corrections")
     def list_corrections(
         self, *, id: str, limit: int = ..., cursor: str | None = ...
-    ) -> CorrectionList:
+    ) -> schemas.CorrectionList:
         """List the corrections of a camera, newest first."""
 
     @operation("GET", "/v1/cameras/{id}/corrections/{event_id}/picture.jpg")
@@ -1396,7 +1268,7 @@ class ClientOperations:
         """Get a part of a past picture, up to 640 pixels wide; cached."""
 
     @operation("GET", "/v1/cameras/{id}/ignored-areas")
-    def list_ignored_areas(self, *, id: str) -> IgnoredAreaList:
+    def list_ignored_areas(self, *, id: str) -> schemas.IgnoredAreaList:
         """List the areas of a camera that detection ignores."""
 
     @operation("PUT", "/v1/cameras/{id}/ignored-areas/{name}")
@@ -1407,9 +1279,9 @@ class ClientOperations:
         name: str,
         polygon: list[list[float]],
         classes: list[str] = ...,
-        schedule: Schedule | None = ...,
+        schedule: schemas.Schedule | None = ...,
         title: str = ...,
-    ) -> IgnoredAreaOut:
+    ) -> schemas.IgnoredAreaOut:
         """Create or change an area that detection ignores."""
 
     @operation("DELETE", "/v1/cameras/{id}/ignored-areas/{name}")
@@ -1433,7 +1305,7 @@ class ClientOperations:
         limit: int = ...,
         cursor: str | None = ...,
         region: str = ...,
-    ) -> IncidentList:
+    ) -> schemas.IncidentList:
         """List incidents: events that belong together."""
 
     @operation("GET", "/v1/incidents/count")
@@ -1451,7 +1323,7 @@ class ClientOperations:
         unseen: bool = ...,
         since: str = ...,
         region: str = ...,
-    ) -> IncidentCount:
+    ) -> schemas.IncidentCount:
         """Count incidents, up to 99."""
 
     @operation("GET", "/v1/incidents/days")
@@ -1468,7 +1340,7 @@ class ClientOperations:
         as_of: str = ...,
         unseen: bool = ...,
         region: str = ...,
-    ) -> IncidentDays:
+    ) -> schemas.IncidentDays:
         """List the days that have incidents."""
 
     @operation("GET", "/v1/incidents/events")
@@ -1487,7 +1359,7 @@ class ClientOperations:
         seen: bool = ...,
         limit: int = ...,
         cursor: str | None = ...,
-    ) -> EventList:
+    ) -> schemas.EventList:
         """List the events of an incident."""
 
     @operation("GET", "/v1/incidents/notes")
@@ -1505,7 +1377,7 @@ class ClientOperations:
         unseen: bool = ...,
         language: str = ...,
         region: str = ...,
-    ) -> ReviewNotes:
+    ) -> schemas.ReviewNotes:
         """Get unusual incidents of one or two days, and what was not analysed."""
 
     @operation("POST", "/v1/incidents/marks")
@@ -1523,7 +1395,7 @@ class ClientOperations:
         as_of: str = ...,
         incidents: list[str] | None = ...,
         seen: bool = ...,
-    ) -> SeenMark:
+    ) -> schemas.SeenMark:
         """Mark incidents as seen or unseen, for the whole team."""
 
     @operation("DELETE", "/v1/incidents/marks/{id}")
@@ -1531,11 +1403,11 @@ class ClientOperations:
         """Take back one of your marks of incidents."""
 
     @operation("POST", "/v1/seen")
-    def mark_events_seen(self, *, events: list[str], seen: bool = ...) -> SeenMark:
+    def mark_events_seen(self, *, events: list[str], seen: bool = ...) -> schemas.SeenMark:
         """Mark events as seen or unseen, for the whole team."""
 
     @operation("GET", "/v1/seen")
-    def list_seen_events(self, *, events: str) -> SeenEvents:
+    def list_seen_events(self, *, events: str) -> schemas.SeenEvents:
         """Find out which of some events the team has seen."""
 
     @operation("POST", "/v1/search")
@@ -1554,7 +1426,7 @@ class ClientOperations:
         order: Literal["", "best", "time"] = ...,
         cursor: str | None = ...,
         wait: float = ...,
-    ) -> ResultList:
+    ) -> schemas.ResultList:
         """Search events with a question in plain English."""
 
     @operation("GET", "/v1/events/{id}/similar")
@@ -1567,7 +1439,7 @@ class ClientOperations:
         to: str | None = ...,
         limit: int = ...,
         wait: float = ...,
-    ) -> SimilarList:
+    ) -> schemas.SimilarList:
         """List events whose objects look similar to the object of an event."""
 
     @operation("GET", "/v1/events/{id}/route")
@@ -1579,7 +1451,7 @@ class ClientOperations:
         from_: str | None = ...,
         to: str | None = ...,
         wait: float = ...,
-    ) -> RouteOut:
+    ) -> schemas.RouteOut:
         """List the likely sightings of an event's person or vehicle, in order of time."""
 
     @operation("POST", "/v1/search/picture")
@@ -1594,27 +1466,27 @@ class ClientOperations:
         limit: int = ...,
         region: str = ...,
         body: bytes,
-    ) -> SimilarList:
+    ) -> schemas.SimilarList:
         """List events whose objects look similar to a picture."""
 
     @operation("GET", "/v1/state-boxes")
-    def list_state_boxes(self, *, camera: str = ...) -> StateBoxList:
+    def list_state_boxes(self, *, camera: str = ...) -> schemas.StateBoxList:
         """List taught gates, doors and bays with their present state, such as open or free."""
 
     @operation("POST", "/v1/cameras/{id}/state-boxes")
     def add_state_box(
-        self, *, id: str, name: str, box: list[float], states: list[BoxStateIn]
-    ) -> StateBoxOut:
+        self, *, id: str, name: str, box: list[float], states: list[schemas.BoxStateIn]
+    ) -> schemas.StateBoxOut:
         """Add a box whose states you then teach with examples."""
 
     @operation("DELETE", "/v1/cameras/{id}/state-boxes/{box_id}")
-    def remove_state_box(self, *, id: str, box_id: str) -> StateBoxOut:
+    def remove_state_box(self, *, id: str, box_id: str) -> schemas.StateBoxOut:
         """Remove a state box with its examples; its events stay."""
 
     @operation("GET", "/v1/cameras/{id}/state-boxes/{box_id}/history")
     def get_state_history(
         self, *, id: str, box_id: str, from_: str | None = ..., to: str | None = ...
-    ) -> StateHistoryOut:
+    ) -> schemas.StateHistoryOut:
         """Get when and how long a box had each state: of the last day, or of up to 31 days."""
 
     @operation("GET", "/v1/cameras/{id}/state-boxes/{box_id}/pictures")
@@ -1627,7 +1499,7 @@ class ClientOperations:
         to: str | None = ...,
         limit: int = ...,
         round: int = ...,
-    ) -> StatePictureList:
+    ) -> schemas.StatePictureList:
         """Find varied pictures of a state box to sort."""
 
     @operation("GET", "/v1/cameras/{id}/state-boxes/{box_id}/picture.jpg")
@@ -1635,13 +1507,13 @@ class ClientOperations:
         """Get the picture of a state box at a moment."""
 
     @operation("GET", "/v1/cameras/{id}/state-boxes/{box_id}/examples")
-    def get_state_examples(self, *, id: str, box_id: str) -> StateExamplesOut:
+    def get_state_examples(self, *, id: str, box_id: str) -> schemas.StateExamplesOut:
         """Get the examples, score and doubts of a state box."""
 
     @operation("PUT", "/v1/cameras/{id}/state-boxes/{box_id}/examples")
     def put_state_example(
         self, *, id: str, box_id: str, state: str, at: str | None = ...
-    ) -> StatePictureOut:
+    ) -> schemas.StatePictureOut:
         """Say which state a box has in a picture."""
 
     @operation("DELETE", "/v1/cameras/{id}/state-boxes/{box_id}/examples")
@@ -1651,11 +1523,11 @@ class ClientOperations:
     @operation("POST", "/v1/cameras/{id}/state-boxes/{box_id}/evaluate")
     def evaluate_state_box(
         self, *, id: str, box_id: str, from_: str | None = ..., to: str | None = ...
-    ) -> StatePastOut:
+    ) -> schemas.StatePastOut:
         """Begin to work out the past states of a box: of the last 2 days, or of up to 31."""
 
     @operation("GET", "/v1/retention/default")
-    def get_default_retention(self) -> DefaultRetentionOut:
+    def get_default_retention(self) -> schemas.DefaultRetentionOut:
         """Get the default retention and the size limit."""
 
     @operation("PATCH", "/v1/retention/default")
@@ -1668,7 +1540,7 @@ class ClientOperations:
         before_event: str | None = ...,
         after_event: str | None = ...,
         max_bytes: int | None = ...,
-    ) -> DefaultRetentionOut:
+    ) -> schemas.DefaultRetentionOut:
         """Change the default retention or the size limit, also for stored footage."""
 
     @operation("GET", "/v1/retention/default/forecast")
@@ -1681,7 +1553,7 @@ class ClientOperations:
         before_event: str | None = ...,
         after_event: str | None = ...,
         max_bytes: int | None = ...,
-    ) -> RetentionOut:
+    ) -> schemas.RetentionOut:
         """Get how many days would fit with another default or size limit."""
 
     @operation("POST", "/v1/retention/default/preview")
@@ -1694,15 +1566,15 @@ class ClientOperations:
         before_event: str | None = ...,
         after_event: str | None = ...,
         max_bytes: int | None = ...,
-    ) -> DefaultLossOut:
+    ) -> schemas.DefaultLossOut:
         """Get how much stored footage another default or size limit would delete."""
 
     @operation("GET", "/v1/retention")
-    def get_retention(self) -> RetentionOut:
+    def get_retention(self) -> schemas.RetentionOut:
         """Get how many days of footage fit, and warnings; works without the database."""
 
     @operation("GET", "/v1/retention/rules")
-    def list_retention_rules(self) -> RetentionRuleList:
+    def list_retention_rules(self) -> schemas.RetentionRuleList:
         """List the retention rules of groups and cameras."""
 
     @operation("PATCH", "/v1/retention/rules")
@@ -1716,19 +1588,19 @@ class ClientOperations:
         after_event: str | None = ...,
         camera: str = ...,
         group: str = ...,
-    ) -> RetentionRuleOut:
+    ) -> schemas.RetentionRuleOut:
         """Change the retention of a camera or a group, also for stored footage."""
 
     @operation("POST", "/v1/retention/preview")
-    def preview_retention(self, *, changes: list[PlannedChange]) -> FootageLossOut:
+    def preview_retention(self, *, changes: list[schemas.PlannedChange]) -> schemas.FootageLossOut:
         """Get how much stored footage changes of retention would delete."""
 
     @operation("GET", "/v1/analysis")
-    def show_analysis(self, *, camera: str = ..., from_: str | None = ...) -> AnalysisOut:
+    def show_analysis(self, *, camera: str = ..., from_: str | None = ...) -> schemas.AnalysisOut:
         """Show how much was analysed, skipped or missed."""
 
     @operation("GET", "/v1/api-servers")
-    def list_api_servers(self) -> ApiServerList:
+    def list_api_servers(self) -> schemas.ApiServerList:
         """List the running API servers."""
 
     @operation("PUT", "/v1/api-servers/{name}/drain")
@@ -1740,7 +1612,7 @@ class ClientOperations:
         """Put an API server back into the load balancer."""
 
     @operation("GET", "/v1/machines")
-    def list_machines(self) -> MachineList:
+    def list_machines(self) -> schemas.MachineList:
         """List the machines with their load and their problems."""
 
     @operation("POST", "/v1/machines/{name}/drain")
@@ -1756,17 +1628,21 @@ class ClientOperations:
         """Forget a stopped machine, and the footage on it."""
 
     @operation("GET", "/v1/model-catalogue")
-    def list_model_catalogue(self) -> CatalogueModelList:
+    def list_model_catalogue(self) -> schemas.CatalogueModelList:
         """List the models that can be added, with state."""
 
     @operation("PUT", "/v1/model-catalogue/{name}", {"idempotency_key": "Idempotency-Key"})
-    def add_model(self, *, name: str, idempotency_key: str | None = ...) -> CatalogueModelOut:
+    def add_model(
+        self, *, name: str, idempotency_key: str | None = ...
+    ) -> schemas.CatalogueModelOut:
         """Begin to download and install a model on all machines."""
 
     @operation(
         "PUT", "/v1/model-catalogue/{name}", {"idempotency_key": "Idempotency-Key"}, is_async=True
     )
-    def start_add_model(self, *, name: str, idempotency_key: str | None = ...) -> OperationStatus:
+    def start_add_model(
+        self, *, name: str, idempotency_key: str | None = ...
+    ) -> schemas.OperationStatus:
         """Begin `add_model` as an operation."""
 
     @operation("DELETE", "/v1/model-catalogue/{name}")
@@ -1774,33 +1650,35 @@ class ClientOperations:
         """Remove a model from all machines, or stop adding it."""
 
     @operation("GET", "/v1/models")
-    def list_models(self) -> ModelList:
+    def list_models(self) -> schemas.ModelList:
         """List the models, and the canary with its results."""
 
     @operation("GET", "/v1/operations/{id}")
-    def get_operation(self, *, id: str) -> OperationOut | OperationStatus:
+    def get_operation(self, *, id: str) -> schemas.OperationOut | schemas.OperationStatus:
         """Get the state of an operation."""
 
     @operation("DELETE", "/v1/operations/{id}")
-    def cancel_operation(self, *, id: str) -> OperationOut | OperationStatus:
+    def cancel_operation(self, *, id: str) -> schemas.OperationOut | schemas.OperationStatus:
         """Cancel an operation; its files are deleted, and events that it found stay."""
 
     @operation("GET", "/v1/operations/{id}/stream")
-    def follow_operation(self, *, id: str) -> OperationOut | OperationStatus:
+    def follow_operation(self, *, id: str) -> schemas.OperationOut | schemas.OperationStatus:
         """Follow the state of an operation until it ends (server-sent events)."""
 
     @operation("GET", "/v1/privacy")
-    def get_privacy(self) -> PrivacyOut:
+    def get_privacy(self) -> schemas.PrivacyOut:
         """Get whether plates are read and people can be followed."""
 
     @operation("PUT", "/v1/privacy")
-    def set_privacy(self, *, plates: bool | None = ..., routes: bool | None = ...) -> PrivacyOut:
+    def set_privacy(
+        self, *, plates: bool | None = ..., routes: bool | None = ...
+    ) -> schemas.PrivacyOut:
         """Switch number plates or routes on or off."""
 
     @operation("GET", "/v1/timezone")
-    def get_timezone(self) -> TimeZoneOut:
+    def get_timezone(self) -> schemas.TimeZoneOut:
         """Get the time zone of the cameras."""
 
     @operation("PUT", "/v1/timezone")
-    def set_timezone(self, *, timezone: str) -> TimeZoneOut:
+    def set_timezone(self, *, timezone: str) -> schemas.TimeZoneOut:
         """Choose the time zone of the cameras; it applies at once."""

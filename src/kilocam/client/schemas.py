@@ -63,17 +63,6 @@ class SiteList(TypedDict):
     items: list[SiteOut]
 
 
-class NewTokenOut(TypedDict):
-    id: str
-    tenant: str
-    role: str
-    name: str
-    created: str
-    expires: str | None
-    revoked: str | None
-    token: str
-
-
 class TokenOut(TypedDict):
     id: str
     tenant: str
@@ -82,6 +71,10 @@ class TokenOut(TypedDict):
     created: str
     expires: str | None
     revoked: str | None
+
+
+class NewTokenOut(TokenOut):
+    token: str
 
 
 class TokenList(TypedDict):
@@ -94,16 +87,7 @@ class UserList(TypedDict):
     next_cursor: NotRequired[None]
 
 
-class InvitationOut(TypedDict):
-    id: str
-    name: str
-    kind: str
-    role: Literal["admin", "operator", "viewer"] | None
-    grants: list[Grant]
-    enabled: bool
-    uses_codes: bool
-    passkeys: list[PasskeyOut]
-    invited_until: str | None
+class InvitationOut(UserOut):
     link: str
 
 
@@ -184,130 +168,6 @@ class PresetTurn(TypedDict):
     name: NotRequired[str]
 
 
-class NotificationRuleOut(TypedDict):
-    id: str
-    cameras: NotRequired[list[str]]
-    groups: NotRequired[list[str]]
-    zones: NotRequired[list[str]]
-    classes: NotRequired[list[str]]
-    any_event: NotRequired[bool]
-    excluded_classes: NotRequired[list[str]]
-    with_classes: NotRequired[list[str]]
-    min_count: NotRequired[int]
-    colours: NotRequired[list[str]]
-    words: NotRequired[list[str]]
-    phrases: NotRequired[list[str]]
-    plate: NotRequired[str]
-    plates: NotRequired[Literal["", "listed", "unlisted"]]
-    plate_lists: NotRequired[list[str]]
-    sounds: NotRequired[list[str]]
-    state_box: NotRequired[str]
-    states: NotRequired[list[str]]
-    faces: NotRequired[list[str]]
-    names: NotRequired[list[str]]
-    hours: NotRequired[ActiveHours]
-    schedule: NotRequired[WeeklySchedule | None]
-    timezone: NotRequired[str]
-    min_seconds: NotRequired[int]
-    description: NotRequired[str]
-    rules: NotRequired[list[str]]
-    direction: NotRequired[Literal["", "left_to_right", "right_to_left"]]
-    absence: NotRequired[Absence | None]
-    problems: NotRequired[list[str]]
-    name: str
-    trigger: NotRequired[Literal["event", "search", "health"]]
-    search: NotRequired[str]
-    faults: NotRequired[list[Literal["offline", "disk", "no_analysis"]]]
-    mode: NotRequired[Literal["always", "home", "away"]]
-    quiet_s: NotRequired[int]
-    per_camera: NotRequired[bool]
-    language: NotRequired[Literal["en", "de"]]
-    other_language: NotRequired[str]
-    user: str
-    paused_until: str | None
-    service_names: list[str]
-    webhook_host: NotRequired[str]
-    turn: NotRequired[PresetTurn | None]
-    last_fired: str | None
-    obstacle: Literal["no_camera", "no_zone", "other_objects", "no_search"] | None
-    outdated_regions: NotRequired[list[str]]
-    warning: NotRequired[str]
-    note: NotRequired[str]
-
-
-class NotificationRuleList(TypedDict):
-    mode: Literal["home", "away"]
-    items: list[NotificationRuleOut]
-    next_cursor: NotRequired[None]
-
-
-class DeliveryOut(TypedDict):
-    reached: int
-    problem: str
-
-
-class RuleConditions(TypedDict):
-    cameras: NotRequired[list[str]]
-    groups: NotRequired[list[str]]
-    zones: NotRequired[list[str]]
-    classes: NotRequired[list[str]]
-    any_event: NotRequired[bool]
-    excluded_classes: NotRequired[list[str]]
-    with_classes: NotRequired[list[str]]
-    min_count: NotRequired[int]
-    colours: NotRequired[list[str]]
-    words: NotRequired[list[str]]
-    phrases: NotRequired[list[str]]
-    plate: NotRequired[str]
-    plates: NotRequired[Literal["", "listed", "unlisted"]]
-    plate_lists: NotRequired[list[str]]
-    sounds: NotRequired[list[str]]
-    state_box: NotRequired[str]
-    states: NotRequired[list[str]]
-    faces: NotRequired[list[str]]
-    names: NotRequired[list[str]]
-    hours: NotRequired[ActiveHours]
-    schedule: NotRequired[WeeklySchedule | None]
-    timezone: NotRequired[str]
-    min_seconds: NotRequired[int]
-    description: NotRequired[str]
-    rules: NotRequired[list[str]]
-    direction: NotRequired[Literal["", "left_to_right", "right_to_left"]]
-    absence: NotRequired[Absence | None]
-    problems: NotRequired[list[str]]
-    name: str
-    trigger: NotRequired[Literal["event", "search", "health"]]
-    search: NotRequired[str]
-    faults: NotRequired[list[Literal["offline", "disk", "no_analysis"]]]
-    mode: NotRequired[Literal["always", "home", "away"]]
-    quiet_s: NotRequired[int]
-    per_camera: NotRequired[bool]
-
-
-class RulePreviewOut(TypedDict):
-    silent_regions: NotRequired[list[str]]
-    messages: int
-    since: str | None
-
-
-class ZoneOut(TypedDict):
-    camera: str
-    name: str
-    title: str
-    rules: list[str]
-    other_rules: int
-
-
-class ZoneList(TypedDict):
-    silent_regions: NotRequired[list[str]]
-    items: list[ZoneOut]
-    next_cursor: NotRequired[None]
-
-
-class PresenceMode(TypedDict):
-    mode: Literal["home", "away"]
-
-
 class Condition(TypedDict):
     cameras: NotRequired[list[str]]
     groups: NotRequired[list[str]]
@@ -337,6 +197,67 @@ class Condition(TypedDict):
     direction: NotRequired[Literal["", "left_to_right", "right_to_left"]]
     absence: NotRequired[Absence | None]
     problems: NotRequired[list[str]]
+
+
+class RuleConditions(Condition):
+    name: str
+    trigger: NotRequired[Literal["event", "search", "health"]]
+    search: NotRequired[str]
+    faults: NotRequired[list[Literal["offline", "disk", "no_analysis"]]]
+    mode: NotRequired[Literal["always", "home", "away"]]
+    quiet_s: NotRequired[int]
+    per_camera: NotRequired[bool]
+
+
+class NotificationRuleOut(RuleConditions):
+    id: str
+    language: NotRequired[Literal["en", "de"]]
+    other_language: NotRequired[str]
+    user: str
+    paused_until: str | None
+    service_names: list[str]
+    webhook_host: NotRequired[str]
+    turn: NotRequired[PresetTurn | None]
+    last_fired: str | None
+    obstacle: Literal["no_camera", "no_zone", "other_objects", "no_search"] | None
+    outdated_regions: NotRequired[list[str]]
+    warning: NotRequired[str]
+    note: NotRequired[str]
+
+
+class NotificationRuleList(TypedDict):
+    mode: Literal["home", "away"]
+    items: list[NotificationRuleOut]
+    next_cursor: NotRequired[None]
+
+
+class DeliveryOut(TypedDict):
+    reached: int
+    problem: str
+
+
+class RulePreviewOut(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    messages: int
+    since: str | None
+
+
+class ZoneOut(TypedDict):
+    camera: str
+    name: str
+    title: str
+    rules: list[str]
+    other_rules: int
+
+
+class ZoneList(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    items: list[ZoneOut]
+    next_cursor: NotRequired[None]
+
+
+class PresenceMode(TypedDict):
+    mode: Literal["home", "away"]
 
 
 class SavedOut(TypedDict):
@@ -440,89 +361,67 @@ class RelatedPart(TypedDict):
     colours: NotRequired[list[str]]
 
 
-Plan = TypedDict(
-    "Plan",
-    {
-        "classes": NotRequired[list[str]],
-        "cameras": NotRequired[list[str]],
-        "groups": NotRequired[list[str]],
-        "from": NotRequired[str | None],
-        "to": NotRequired[str | None],
-        "intent": Literal[
-            "count",
-            "most at once",
-            "find",
-            "any",
-            "first",
-            "last",
-            "when",
-            "how long",
-            "which camera",
-            "colour",
-            "quote",
-            "summary",
-            "coverage",
-            "cameras",
-            "event",
-            "similar",
-            "alert",
-            "busiest",
-            "compare",
-            "look now",
-        ],
-        "words": NotRequired[list[str]],
-        "zones": NotRequired[list[str]],
-        "hours": NotRequired[ActiveHours | None],
-        "schedule": NotRequired[WeeklySchedule | None],
-        "min_seconds": NotRequired[int],
-        "versus": NotRequired[PlanPart | None],
-        "unit": NotRequired[Literal["hour", "day", "camera"]],
-        "route": NotRequired[Literal["", "after", "before"]],
-        "plates": NotRequired[str],
-        "options": NotRequired[
-            list[
-                Literal[
-                    "now",
-                    "present",
-                    "newest",
-                    "newest_first",
-                    "one",
-                    "fewest",
-                    "away",
-                    "unusual",
-                    "asks_who",
-                    "is_name",
-                    "is_foreign",
-                ]
+class Plan(PlanPart):
+    intent: Literal[
+        "count",
+        "most at once",
+        "find",
+        "any",
+        "first",
+        "last",
+        "when",
+        "how long",
+        "which camera",
+        "colour",
+        "quote",
+        "summary",
+        "coverage",
+        "cameras",
+        "event",
+        "similar",
+        "alert",
+        "busiest",
+        "compare",
+        "look now",
+    ]
+    words: NotRequired[list[str]]
+    zones: NotRequired[list[str]]
+    hours: NotRequired[ActiveHours | None]
+    schedule: NotRequired[WeeklySchedule | None]
+    min_seconds: NotRequired[int]
+    versus: NotRequired[PlanPart | None]
+    unit: NotRequired[Literal["hour", "day", "camera"]]
+    route: NotRequired[Literal["", "after", "before"]]
+    plates: NotRequired[str]
+    options: NotRequired[
+        list[
+            Literal[
+                "now",
+                "present",
+                "newest",
+                "newest_first",
+                "one",
+                "fewest",
+                "away",
+                "unusual",
+                "asks_who",
+                "is_name",
+                "is_foreign",
             ]
-        ],
-        "event": NotRequired[str | None],
-        "cited": NotRequired[str | None],
-        "further": NotRequired[Condition | None],
-        "per": NotRequired[Literal["", "hour", "day", "camera"]],
-        "related": NotRequired[RelatedPart | None],
-        "ever": NotRequired[bool],
-        "action": NotRequired[bool],
-        "changes": NotRequired[bool],
-        "language": NotRequired[str],
-    },
-)
+        ]
+    ]
+    event: NotRequired[str | None]
+    cited: NotRequired[str | None]
+    further: NotRequired[Condition | None]
+    per: NotRequired[Literal["", "hour", "day", "camera"]]
+    related: NotRequired[RelatedPart | None]
+    ever: NotRequired[bool]
+    action: NotRequired[bool]
+    changes: NotRequired[bool]
+    language: NotRequired[str]
 
 
-class CreatedAlert(TypedDict):
-    name: str
-    query: str
-    condition: Condition
-    classes: list[str]
-    cameras: list[str]
-    words: list[str]
-    zones: list[str]
-    hours: ActiveHours | None
-    timezone: str
-    min_seconds: int
-    description: str
-    created: str
-    note: NotRequired[str]
+class CreatedAlert(SavedOut):
     rule: str | None
 
 
@@ -1107,42 +1006,8 @@ class SightOut(TypedDict):
     box: list[float]
 
 
-OneEventOut = TypedDict(
-    "OneEventOut",
-    {
-        "plate": NotRequired[str],
-        "known_plates": NotRequired[list[KnownPlateOut]],
-        "plate_match": NotRequired[Literal["", "exact", "near"]],
-        "sound": NotRequired[str],
-        "state_box": NotRequired[str],
-        "state": NotRequired[str],
-        "person_event": NotRequired[str],
-        "face": NotRequired[str],
-        "person_id": NotRequired[str],
-        "name": NotRequired[str],
-        "found_by": NotRequired[str],
-        "id": str,
-        "camera": str,
-        "class": str,
-        "colours": list[str],
-        "tags": NotRequired[list[str]],
-        "title": str,
-        "score": float,
-        "start": str,
-        "end": str,
-        "box": list[float],
-        "zones": list[str],
-        "text": list[str],
-        "description": str,
-        "described_by": str,
-        "still": bool,
-        "source": NotRequired[str],
-        "best": str,
-        "snapshot_url": str,
-        "clip_url": str,
-        "sights": list[SightOut],
-    },
-)
+class OneEventOut(EventOut):
+    sights: list[SightOut]
 
 
 class SpanOut(TypedDict):
@@ -1262,18 +1127,9 @@ class EventAddressList(TypedDict):
     next_cursor: NotRequired[None]
 
 
-NewEventAddressOut = TypedDict(
-    "NewEventAddressOut",
-    {
-        "id": str,
-        "name": str,
-        "camera": str,
-        "class": str,
-        "created": str,
-        "link": str,
-        "secret": str,
-    },
-)
+class NewEventAddressOut(EventAddressOut):
+    link: str
+    secret: str
 
 
 class EventClassList(TypedDict):
@@ -1329,12 +1185,7 @@ class LeftOutPlate(TypedDict):
     reason: Literal["allowed", "blocked", "expired", "no_plate"]
 
 
-class PlateImport(TypedDict):
-    id: str
-    name: str
-    count: int
-    entries: list[ListedPlate]
-    inactive_entries: NotRequired[list[ListedPlate]]
+class PlateImport(PlateListDetails):
     columns: NotRequired[list[PlateColumn]]
     left_out: NotRequired[list[LeftOutPlate]]
     problem: NotRequired[str]
@@ -1647,42 +1498,8 @@ class AdjacentEventOut(TypedDict):
     event: EventOut | None
 
 
-AreaPassageOut = TypedDict(
-    "AreaPassageOut",
-    {
-        "plate": NotRequired[str],
-        "known_plates": NotRequired[list[KnownPlateOut]],
-        "plate_match": NotRequired[Literal["", "exact", "near"]],
-        "sound": NotRequired[str],
-        "state_box": NotRequired[str],
-        "state": NotRequired[str],
-        "person_event": NotRequired[str],
-        "face": NotRequired[str],
-        "person_id": NotRequired[str],
-        "name": NotRequired[str],
-        "found_by": NotRequired[str],
-        "id": str,
-        "camera": str,
-        "class": str,
-        "colours": list[str],
-        "tags": NotRequired[list[str]],
-        "title": str,
-        "score": float,
-        "start": str,
-        "end": str,
-        "box": list[float],
-        "zones": list[str],
-        "text": list[str],
-        "description": str,
-        "described_by": str,
-        "still": bool,
-        "source": NotRequired[str],
-        "best": str,
-        "snapshot_url": str,
-        "clip_url": str,
-        "at": str,
-    },
-)
+class AreaPassageOut(EventOut):
+    at: str
 
 
 class AreaSearchOut(TypedDict):
@@ -1967,42 +1784,10 @@ ResultList = TypedDict(
         "pictures": NotRequired[PicturesOut | None],
     },
 )
-SimilarOut = TypedDict(
-    "SimilarOut",
-    {
-        "plate": NotRequired[str],
-        "known_plates": NotRequired[list[KnownPlateOut]],
-        "plate_match": NotRequired[Literal["", "exact", "near"]],
-        "sound": NotRequired[str],
-        "state_box": NotRequired[str],
-        "state": NotRequired[str],
-        "person_event": NotRequired[str],
-        "face": NotRequired[str],
-        "person_id": NotRequired[str],
-        "name": NotRequired[str],
-        "found_by": NotRequired[str],
-        "id": str,
-        "camera": str,
-        "class": str,
-        "colours": list[str],
-        "tags": NotRequired[list[str]],
-        "title": str,
-        "score": float,
-        "start": str,
-        "end": str,
-        "box": list[float],
-        "zones": list[str],
-        "text": list[str],
-        "description": str,
-        "described_by": str,
-        "still": bool,
-        "source": NotRequired[str],
-        "best": str,
-        "snapshot_url": str,
-        "clip_url": str,
-        "likeness": float,
-    },
-)
+
+
+class SimilarOut(EventOut):
+    likeness: float
 
 
 class ProgressOut(TypedDict):
@@ -2019,43 +1804,11 @@ class SimilarList(TypedDict):
     problem: NotRequired[str]
 
 
-SightingOut = TypedDict(
-    "SightingOut",
-    {
-        "plate": NotRequired[str],
-        "known_plates": NotRequired[list[KnownPlateOut]],
-        "plate_match": NotRequired[Literal["", "exact", "near"]],
-        "sound": NotRequired[str],
-        "state_box": NotRequired[str],
-        "state": NotRequired[str],
-        "person_event": NotRequired[str],
-        "face": NotRequired[str],
-        "person_id": NotRequired[str],
-        "name": NotRequired[str],
-        "found_by": NotRequired[str],
-        "id": str,
-        "camera": str,
-        "class": str,
-        "colours": list[str],
-        "tags": NotRequired[list[str]],
-        "title": str,
-        "score": float,
-        "start": str,
-        "end": str,
-        "box": list[float],
-        "zones": list[str],
-        "text": list[str],
-        "description": str,
-        "described_by": str,
-        "still": bool,
-        "source": NotRequired[str],
-        "best": str,
-        "snapshot_url": str,
-        "clip_url": str,
-        "reason": Literal["start", "plate", "appearance"],
-        "likeness": float | None,
-    },
-)
+class SightingOut(EventOut):
+    reason: Literal["start", "plate", "appearance"]
+    likeness: float | None
+
+
 RouteOut = TypedDict(
     "RouteOut",
     {
@@ -2194,13 +1947,7 @@ class RetentionOut(TypedDict):
     object_store_problems: list[str]
 
 
-class DefaultLossOut(TypedDict):
-    cameras: int
-    deleted_s: float
-    thinned_s: float
-    about_bytes: int
-    is_upper_bound: bool
-    text: str
+class DefaultLossOut(FootageLossOut):
     over_limit_bytes: int
 
 
@@ -2217,12 +1964,7 @@ class RetentionRuleList(TypedDict):
     next_cursor: NotRequired[None]
 
 
-class PlannedChange(TypedDict):
-    keep: NotRequired[str | None]
-    keep_events: NotRequired[str | None]
-    keep_key_frames: NotRequired[str | None]
-    before_event: NotRequired[str | None]
-    after_event: NotRequired[str | None]
+class PlannedChange(RetentionDurations):
     camera: NotRequired[str]
     group: NotRequired[str]
     groups: NotRequired[list[str] | None]
