@@ -151,8 +151,7 @@ class Condition(BaseModel):
         ),
     ] = ()
     faces: Annotated[
-        Tags,
-        Field(description="A person's face is one of them: `known`, `stranger`, `not_seen`."),
+        Tags, Field(description="A person's face is one of them: `known`, `stranger`, `not_seen`.")
     ] = ()
     names: Annotated[
         _Names, Field(description="The face of a known person, or a listed plate, has one of them.")

@@ -5,10 +5,7 @@ import re
 from kilocam.alerts.condition import ANY_PLATE
 from kilocam.core.types.plates import looks_like_plate, near_keys, normalise_plate, plate_key
 from kilocam.events.search.plate_mentions import names_plates
-from kilocam.events.search.query_parser import (
-    SearchQuery,
-    normalise_characters,
-)
+from kilocam.events.search.query_parser import SearchQuery, normalise_characters
 from kilocam.events.search.vocabulary import COLOURS
 
 _COLOUR = rf"\b(?:gray|{'|'.join(sorted(COLOURS))})\b"

@@ -9,16 +9,11 @@ from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.errors import FootageError, WorkerError, WorkerStartError
 from kilocam.analysis.hardware_decoders import HardwareDecoders
-from kilocam.analysis.interfaces import (
-    TaskWorkers,
-)
+from kilocam.analysis.interfaces import TaskWorkers
 from kilocam.analysis.options import AnalysisOptions
 from kilocam.analysis.retry import TEMPORARY_ERRORS
 from kilocam.analysis.scheduling.scheduler import Scheduler
-from kilocam.analysis.scheduling.types import (
-    ScheduledWindow,
-    WindowQueue,
-)
+from kilocam.analysis.scheduling.types import ScheduledWindow, WindowQueue
 from kilocam.analysis.streams.measurement import StreamMeasurement
 from kilocam.analysis.window_tasks import plan_task
 from kilocam.cameras.types.analysis_effort import Effort

@@ -9,10 +9,7 @@ from contextlib import aclosing
 from dataclasses import dataclass, field
 
 from kilocam.analysis.detection.state_store import DetectionStateStore
-from kilocam.analysis.interfaces import (
-    ResultStorage,
-    WindowSource,
-)
+from kilocam.analysis.interfaces import ResultStorage, WindowSource
 from kilocam.analysis.options import AnalysisOptions
 from kilocam.analysis.result_writer import LeasedPartition, ResultWriter
 from kilocam.analysis.retry import FAILED, TEMPORARY_ERRORS, Retry
@@ -20,10 +17,7 @@ from kilocam.analysis.scheduling.checkpoint import CheckpointTracker
 from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.window_spans import trace_received
 from kilocam.core import CameraKey, Clock, GopRef
-from kilocam.core.bus import (
-    StreamBacklog,
-    StreamPosition,
-)
+from kilocam.core.bus import StreamBacklog, StreamPosition
 from kilocam.events.kinds.analysis_results import ResumePoint
 
 BACKLOG_READ_DELAY_S = 0.000_2

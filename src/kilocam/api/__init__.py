@@ -10,11 +10,4 @@ from kilocam.api.catalogue import Catalogue, Endpoint
 from kilocam.api.routes.probes import HealthSources
 from kilocam.fleet.access import BinaryAnswer
 
-__all__ = [
-    "ApiServices",
-    "BinaryAnswer",
-    "Catalogue",
-    "Endpoint",
-    "HealthSources",
-    "make_app",
-]
+__all__ = ["ApiServices", "BinaryAnswer", "Catalogue", "Endpoint", "HealthSources", "make_app"]

@@ -61,11 +61,7 @@ def choose_part(body: SizedBody, wanted: str, if_range: str | None) -> FilePart:
 
 
 def _part(status: int, body: SizedBody, start: int, end: int) -> FilePart:
-    headers = {
-        "Accept-Ranges": "bytes",
-        "Content-Length": str(end - start),
-        "ETag": body.etag,
-    }
+    headers = {"Accept-Ranges": "bytes", "Content-Length": str(end - start), "ETag": body.etag}
     if status == 206:
         headers["Content-Range"] = f"bytes {start}-{end - 1}/{body.size}"
     return FilePart(status=status, headers=headers, start=start, end=end)

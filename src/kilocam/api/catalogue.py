@@ -23,9 +23,7 @@ from pydantic_core import to_json
 
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
-from kilocam.fleet import (
-    Role,
-)
+from kilocam.fleet import Role
 from kilocam.fleet.access import BinaryAnswer, Caller, Reach
 from kilocam.sites.forwarding.dispatcher import Dispatcher, Runs
 

@@ -81,11 +81,7 @@ def run_checks(installation: Installation, http: str | None = None) -> Iterator[
         text = fallback_notice(missing_reason(models_directory()))
         yield CheckResult(name="default detector", ok=True, text=text)
     yield from examine_models(
-        models_directory(),
-        detector,
-        analysis.canary,
-        analysis.likeness,
-        analysis.accelerator,
+        models_directory(), detector, analysis.canary, analysis.likeness, analysis.accelerator
     )
     speech = SpeechModelChoice(models_directory(), analysis.speech_model)
     yield examine_speech(speech, installation.settings.site.language)

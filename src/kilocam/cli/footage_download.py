@@ -42,7 +42,7 @@ DEBIAN_FILES = {  # package: {name here: (path in the package, SHA-256)}
         "vtest.avi": (
             "./usr/share/doc/opencv-doc/examples/data/vtest.avi",
             "45cddc9490be69345cbdab64ca583be65987e864ca408038e648db99e10516cf",
-        ),
+        )
     },
     "alsa-utils": {
         "front-center.wav": (

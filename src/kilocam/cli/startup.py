@@ -22,11 +22,7 @@ from kilocam.core.data_dir import data_dir_error
 from kilocam.core.files import write_atomic
 from kilocam.core.machine.open_file_limit import raise_file_limit
 from kilocam.core.settings import Settings
-from kilocam.fleet import (
-    InvalidField,
-    InvalidFleetRequest,
-    check_camera_url,
-)
+from kilocam.fleet import InvalidField, InvalidFleetRequest, check_camera_url
 from kilocam.recording.log import DiskIdentities, prepare_paths
 from kilocam.run.engines.nats import NatsEngine
 from kilocam.run.installation.installation import API_NAME, RECORDER_NAME, Installation

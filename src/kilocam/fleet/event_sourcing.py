@@ -11,12 +11,7 @@ from typing import Any
 from kilocam.core import ConfigError, database
 from kilocam.core.database import DatabaseConflict, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.fleet.errors import (
-    FleetConflict,
-    FleetNotFound,
-    FleetUnavailable,
-    InvalidFleetRequest,
-)
+from kilocam.fleet.errors import FleetConflict, FleetNotFound, FleetUnavailable, InvalidFleetRequest
 from kilocam.fleet.names.known_names import FACE_SETTINGS_KIND
 from kilocam.fleet.types import FleetEvent
 

@@ -429,13 +429,7 @@ class Fleet:
         )
 
     async def _store(
-        self,
-        transaction: Transaction,
-        row: Row,
-        wanted: CameraInput,
-        *,
-        declared: bool,
-        actor: str,
+        self, transaction: Transaction, row: Row, wanted: CameraInput, *, declared: bool, actor: str
     ) -> None:
         """Append an event if the camera changes."""
         if not self._camera_rows.is_unchanged(row, wanted) or row["declared"] != declared:

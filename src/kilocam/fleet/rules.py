@@ -33,12 +33,7 @@ from kilocam.core.types.camera_rules import (
 from kilocam.core.types.object_classes import PACKAGE
 from kilocam.fleet.documents import Document, DocumentStore
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest
-from kilocam.fleet.event_sourcing import (
-    RULE_PUT,
-    RULE_REMOVED,
-    append_event,
-    tenant_transaction,
-)
+from kilocam.fleet.event_sourcing import RULE_PUT, RULE_REMOVED, append_event, tenant_transaction
 from kilocam.fleet.names.zone_name import ZoneName
 from kilocam.fleet.types import StoredRule
 

@@ -152,12 +152,7 @@ class SiteCameras:
         self._site_masks[tenant, camera] = rules
 
     async def sync_masks_of_removed(
-        self,
-        tenant: str,
-        site: str,
-        gone: Mapping[str, Sequence[Mapping[str, Any]]],
-        *,
-        actor: str,
+        self, tenant: str, site: str, gone: Mapping[str, Sequence[Mapping[str, Any]]], *, actor: str
     ) -> None:
         """Apply the masks of cameras that a site has removed: their footage may be here, or arrive.
 

@@ -22,11 +22,7 @@ from kilocam.alerts.outputs import (
 from kilocam.alerts.outputs.sources import EventChangeSource
 from kilocam.core import Clock, RetryDelay, SystemClock, now_us
 from kilocam.core.database import TenantDatabase
-from kilocam.events import (
-    ChangeCursor,
-    EventQueries,
-    thin_positions,
-)
+from kilocam.events import ChangeCursor, EventQueries, thin_positions
 from kilocam.events.plates.disclosure import LoadPeople, LoadPlates
 from kilocam.events.public_event import site_event_body
 from kilocam.fleet.documents import Document, DocumentStore

@@ -16,9 +16,7 @@ from kilocam.core.database import TenantDatabase
 from kilocam.core.files import write_atomic
 from kilocam.core.settings import EdgeSettings, Settings
 from kilocam.core.types.reported_status import IMPORTED_REASON, CameraStatusSource
-from kilocam.events import (
-    hourly_window_counts,
-)
+from kilocam.events import hourly_window_counts
 from kilocam.events.retention.rule_file import RetentionRuleFile
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import CameraRuleStore, DocumentStore
@@ -29,10 +27,7 @@ from kilocam.sites.central_client import CentralClient, UnknownCall
 from kilocam.sites.event_deliveries import Residency
 from kilocam.sites.gap_reports import FilledGapReporter
 from kilocam.sites.import_reports import ImportReporter
-from kilocam.sites.uplink import (
-    FootageUpload,
-    ReadRecords,
-)
+from kilocam.sites.uplink import FootageUpload, ReadRecords
 
 REPORT_S, ACCOUNT_S = 5.0, 60.0
 AGAIN_S = 2.0

@@ -4,10 +4,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
-from kilocam.alerts.notifications.problems.findings import (
-    Audience,
-    HealthFinding,
-)
+from kilocam.alerts.notifications.problems.findings import Audience, HealthFinding
 from kilocam.core import SECOND_US, Clock
 from kilocam.core.cache import SharedResults
 from kilocam.core.failures import FailureReport

@@ -3,10 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kilocam.alerts.notifications.problems.findings import (
-    UNCHECKED,
-    HealthFinding,
-)
+from kilocam.alerts.notifications.problems.findings import UNCHECKED, HealthFinding
 from kilocam.core import MINUTE_US, Clock
 from kilocam.fleet import Document, DocumentStore
 

@@ -10,12 +10,7 @@ from functools import partial
 import psutil
 
 from kilocam.alerts.health.checks import STARTING_US, HealthCheck
-from kilocam.alerts.notifications.problems.findings import (
-    OFF,
-    UNCHECKED,
-    Audience,
-    HealthFinding,
-)
+from kilocam.alerts.notifications.problems.findings import OFF, UNCHECKED, Audience, HealthFinding
 from kilocam.alerts.outputs import OutputStatus, OutputStatusReader, cursor_name
 from kilocam.alerts.outputs.stored_outputs import StoredOutput
 from kilocam.core.database import TenantDatabase

@@ -19,11 +19,7 @@ from kilocam.alerts.notifications.condition_targets import (
 )
 from kilocam.alerts.notifications.inbox import Notification
 from kilocam.alerts.notifications.rule_actions import ActionChanges, RuleActions
-from kilocam.alerts.notifications.rules import (
-    NotificationRule,
-    Presence,
-    RuleConditions,
-)
+from kilocam.alerts.notifications.rules import NotificationRule, Presence, RuleConditions
 from kilocam.alerts.notifications.service import NotificationService
 from kilocam.alerts.notifications.stored_rules import owns_search
 from kilocam.alerts.visibility import visible_searches

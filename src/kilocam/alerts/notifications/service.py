@@ -32,11 +32,7 @@ from kilocam.core.background import wait_for_event
 from kilocam.core.database.exclusive_work import ExclusiveLock
 from kilocam.core.languages import ENGLISH
 from kilocam.events import ChangeCursor, ChangeFeed, Event, EventQueries
-from kilocam.fleet import (
-    DocumentStore,
-    InvalidField,
-    Principal,
-)
+from kilocam.fleet import DocumentStore, InvalidField, Principal
 from kilocam.fleet.access import Caller
 from kilocam.fleet.accounts import UserDirectory
 

@@ -250,7 +250,6 @@ def _with_settings(item: OutputOut, stream: StreamSettings | None) -> OutputOut:
         return item
     every = format_duration(stream.every) if stream.every else None
     shown = stream.model_dump(
-        mode="json",
-        include=OutputOut.model_fields.keys() - {"name", "every"},
+        mode="json", include=OutputOut.model_fields.keys() - {"name", "every"}
     )
     return item.model_copy(update={**shown, "target": shown_target(stream), "every": every})

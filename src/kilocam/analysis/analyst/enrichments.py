@@ -42,11 +42,7 @@ from kilocam.analysis.enrichments.strong_look.service import ObjectStorage, Stro
 from kilocam.analysis.enrichments.tags.service import TagService
 from kilocam.analysis.enrichments.worker import enrichment_command
 from kilocam.analysis.enrichments.worker_turns import AlternatingPool, WorkerTurns
-from kilocam.analysis.models.manifest import (
-    OCR_MODEL,
-    STRONG_MODEL,
-    is_installed,
-)
+from kilocam.analysis.models.manifest import OCR_MODEL, STRONG_MODEL, is_installed
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.core import CameraKey, Clock, Gap
 from kilocam.core.database import TenantDatabase

@@ -5,9 +5,7 @@ from collections.abc import Callable, Sequence
 
 from typing_extensions import override
 
-from kilocam.analysis import (
-    PIPELINE_VERSION,
-)
+from kilocam.analysis import PIPELINE_VERSION
 from kilocam.analysis.health.service import PictureHealthService
 from kilocam.core import CameraKey, Window
 from kilocam.core.database import TenantDatabase

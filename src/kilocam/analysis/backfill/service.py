@@ -217,8 +217,7 @@ class BackfillService(ThrottledService[BackfillRange]):
             if result.objects:  # mark the range as done without objects, or it would come again
                 skipped = result.looked + result.unreadable
                 await self._store(
-                    target,
-                    BackfillResult(objects=(), looked=0, unreadable=skipped, cost_us=0),
+                    target, BackfillResult(objects=(), looked=0, unreadable=skipped, cost_us=0)
                 )
             else:
                 await asyncio.sleep(self.options.retry_delay_s)

@@ -59,8 +59,7 @@ class DetectorComparer:
         """
         picture = picture_at(self._pictures, task.footage, task.window.start_us, task.what)
         return ComparisonOutcome(
-            current=self._run(self._current, picture),
-            candidate=self._run(self._candidate, picture),
+            current=self._run(self._current, picture), candidate=self._run(self._candidate, picture)
         )
 
     def _run(self, detector: Detector, picture: Picture) -> DetectorOutput:

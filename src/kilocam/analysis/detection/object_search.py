@@ -34,10 +34,7 @@ from kilocam.analysis.detection.tracking.motion_trails import (
 )
 from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.analysis.detection.tracking.places import Scene
-from kilocam.analysis.detection.unexplained_motion import (
-    UnexplainedMotion,
-    find_unexplained_motion,
-)
+from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion, find_unexplained_motion
 from kilocam.analysis.pictures import Picture
 from kilocam.core import Detection
 from kilocam.core.types.geometry import Box, covered_share, iou

@@ -309,12 +309,7 @@ def _joined(one: StageCounts, other: StageCounts) -> StageCounts:
 class _Analysis:
     """State of a running analysis."""
 
-    def __init__(
-        self,
-        task: AnalysisTask,
-        detector: Detector,
-        residuals: ResidualSource,
-    ) -> None:
+    def __init__(self, task: AnalysisTask, detector: Detector, residuals: ResidualSource) -> None:
         self._residuals = residuals
         self._task = task
         self._model: str = getattr(detector, "reference", "")  # `make_detector` sets it

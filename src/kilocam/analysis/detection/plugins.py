@@ -14,12 +14,7 @@ import numpy as np
 
 from kilocam.analysis.detection.detector import MIN_SCORE, Pixels, SsdliteDetector
 from kilocam.analysis.errors import ModelError, format_error
-from kilocam.analysis.models.manifest import (
-    BUILT_IN_RUNTIME,
-    YOLOX_RUNTIME,
-    Model,
-    ModelManifest,
-)
+from kilocam.analysis.models.manifest import BUILT_IN_RUNTIME, YOLOX_RUNTIME, Model, ModelManifest
 from kilocam.analysis.pictures import Picture
 from kilocam.core import Detection
 from kilocam.core.types.accelerators import Accelerator

@@ -10,9 +10,7 @@ from kilocam.analysis.scheduling.live_queue import LiveQueue
 from kilocam.analysis.scheduling.load_control import LoadControl
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.promising_checks import PromisingChecks
-from kilocam.analysis.scheduling.types import (
-    ActivityBaseline,
-)
+from kilocam.analysis.scheduling.types import ActivityBaseline
 from kilocam.analysis.scheduling.window_counters import WindowCounters
 from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.core import CameraKey

@@ -5,11 +5,7 @@ from dataclasses import replace
 from kilocam.analysis.scheduling.activity_threshold import MAX_LEVEL
 from kilocam.analysis.scheduling.camera_queues import CLOCK_STEP_US, CameraQueues
 from kilocam.analysis.scheduling.camera_state import CameraQueueState
-from kilocam.analysis.scheduling.types import (
-    LIVE_AGE_US,
-    WINDOW_US,
-    PendingWindow,
-)
+from kilocam.analysis.scheduling.types import LIVE_AGE_US, WINDOW_US, PendingWindow
 from kilocam.analysis.scheduling.unchecked_windows import UNCHECKED_AFTER_US
 from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.cameras.types.device_reports import DetectionDuty

@@ -18,10 +18,7 @@ from typing import TYPE_CHECKING, Any, BinaryIO
 
 from kilocam.analysis.errors import AnalysisError, FootageAwayError, FootageError, format_error
 from kilocam.analysis.hardware_decoders import has_video_device
-from kilocam.analysis.models.manifest import (
-    DETECTOR_MODEL,
-    load_model,
-)
+from kilocam.analysis.models.manifest import DETECTOR_MODEL, load_model
 from kilocam.analysis.workers.ipc import (
     Answer,
     BatchDone,

@@ -29,9 +29,7 @@ from kilocam.events.retention.rule_changes import (
 )
 from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.events.retention.store_reports import StoreReport, store_problems, store_summary
-from kilocam.fleet import (
-    Role,
-)
+from kilocam.fleet import Role
 from kilocam.fleet.access import Caller
 from kilocam.fleet.reports import ReportReader
 

@@ -25,11 +25,7 @@ from kilocam.api.catalogue import REGION_FIELD, NarrowToRegion
 from kilocam.api.endpoints.events.events import FollowEvents, Restricted, event_filter
 from kilocam.api.input_checks import check_storable_text, read_query
 from kilocam.api.problems import ProblemTranslator
-from kilocam.api.routes.websocket import (
-    SEND_TIMEOUT_S,
-    closing_on_error,
-    send_until_disconnect,
-)
+from kilocam.api.routes.websocket import SEND_TIMEOUT_S, closing_on_error, send_until_disconnect
 from kilocam.api.routing import RouteSet
 from kilocam.api.sse import (
     KEEPALIVE_S,
@@ -40,11 +36,7 @@ from kilocam.api.sse import (
     format_keepalive,
     sse_response,
 )
-from kilocam.events import (
-    ChangeFeed,
-    Event,
-    EventsUnavailable,
-)
+from kilocam.events import ChangeFeed, Event, EventsUnavailable
 from kilocam.events.public_event import event_out
 from kilocam.events.visibility.camera_lookup import CameraLookup, permitted_cameras
 from kilocam.fleet import FleetUnavailable, Role

@@ -18,11 +18,7 @@ from kilocam.api.openapi import OpenApiDocument
 from kilocam.api.routing import RouteSet
 from kilocam.core.metrics import collect_metrics
 from kilocam.core.types.api_model import ApiModel
-from kilocam.fleet import (
-    DEFAULT_TENANT,
-    SYSTEM,
-    Role,
-)
+from kilocam.fleet import DEFAULT_TENANT, SYSTEM, Role
 from kilocam.fleet.access import Problem
 
 _log = logging.getLogger(__name__)

@@ -20,12 +20,7 @@ from kilocam.cameras.ingest.any_camera import (
     start_session,
 )
 from kilocam.cameras.ingest.camera_status import CameraSpec, CameraState, CameraStatus
-from kilocam.cameras.ingest.connect import (
-    HANDSHAKE_S,
-    Dialler,
-    PipelineHandle,
-    address_of,
-)
+from kilocam.cameras.ingest.connect import HANDSHAKE_S, Dialler, PipelineHandle, address_of
 from kilocam.cameras.ingest.errors import ConnectFailed
 from kilocam.cameras.ingest.gstreamer_source import PipelineRunner, explain_failure
 from kilocam.cameras.ingest.media_clock import ArrivalClock

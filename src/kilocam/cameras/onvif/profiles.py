@@ -13,10 +13,7 @@ from kilocam.cameras.onvif.xml_values import clean_text, find_all, find_one, rea
 MAX_PROFILE_COUNT = 64
 MIN_SUB_WIDTH = 480
 """A narrower picture loses small objects, so it is the sub stream only if no other one is left."""
-_PARTS = {
-    "media2": "Configurations/{}",
-    "media": "{}Configuration",
-}
+_PARTS = {"media2": "Configurations/{}", "media": "{}Configuration"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

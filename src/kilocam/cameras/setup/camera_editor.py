@@ -50,8 +50,7 @@ CameraWeight = Annotated[
     ),
 ]
 SetupSite = Annotated[
-    str,
-    Field(max_length=63, description="Do it at this site, whose `edge.allow` must be `admin`."),
+    str, Field(max_length=63, description="Do it at this site, whose `edge.allow` must be `admin`.")
 ]
 _DETAILS = frozenset({"name", "groups", "labels", "classes"})
 

@@ -115,11 +115,7 @@ def _sound_only(name: str, audio: FileTrack) -> PacketLoop:
         for due_s, packets in _sound_packets(audio, start, length, clock, 0)
     ]
     return PacketLoop(
-        name=name,
-        clock_rate=clock,
-        loop_ticks=length,
-        tracks=[_audio_medium(audio)],
-        blocks=blocks,
+        name=name, clock_rate=clock, loop_ticks=length, tracks=[_audio_medium(audio)], blocks=blocks
     )
 
 

@@ -20,12 +20,7 @@ def token() -> None:
 @tenant_option
 @client_options
 def create(
-    *,
-    role: str,
-    name: str,
-    expires_in: str | None,
-    tenant: str | None,
-    client: ApiClient,
+    *, role: str, name: str, expires_in: str | None, tenant: str | None, client: ApiClient
 ) -> None:
     """Create a token and print it. It cannot be shown again."""
     body = {"role": role, "name": name, "expires_in": expires_in}

@@ -93,11 +93,7 @@ async def pull_messages(
 
 def _request() -> bytes:
     return json.dumps(
-        {
-            "batch": _BATCH,
-            "expires": _EXPIRES_S * _NS,
-            "idle_heartbeat": _HEARTBEAT_S * _NS,
-        }
+        {"batch": _BATCH, "expires": _EXPIRES_S * _NS, "idle_heartbeat": _HEARTBEAT_S * _NS}
     ).encode()
 
 

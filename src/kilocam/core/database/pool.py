@@ -325,9 +325,7 @@ async def connect(url: str, application: str, limits: PoolLimits) -> "asyncpg.Co
     with map_driver_errors(redact_url(url)):
         async with asyncio.timeout(limits.connect_s):
             connection = await connect_to_primary(
-                url,
-                command_timeout=limits.statement_s + 1,
-                server_settings=_startup(application),
+                url, command_timeout=limits.statement_s + 1, server_settings=_startup(application)
             )
             with closing_on_error(connection):
                 await prepare_connection(connection, limits=limits)

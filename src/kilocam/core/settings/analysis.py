@@ -2,10 +2,7 @@
 
 from typing import Annotated, Literal
 
-from pydantic import (
-    AfterValidator,
-    Field,
-)
+from pydantic import AfterValidator, Field
 
 from kilocam.core.settings.fields import DurationUs, Section, Weight, checked_id, written_as
 from kilocam.core.types.accelerators import Accelerator

@@ -4,14 +4,7 @@ import re
 from collections.abc import Callable
 from typing import Annotated
 
-from pydantic import (
-    AfterValidator,
-    BaseModel,
-    BeforeValidator,
-    ConfigDict,
-    Field,
-    PlainSerializer,
-)
+from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, PlainSerializer
 
 from kilocam.core.errors import ConfigError
 from kilocam.core.ids import check_id
@@ -62,10 +55,7 @@ def _exact(us: int) -> str:
 
 
 DurationUs = Annotated[
-    int,
-    _from_text(parse_duration),
-    PlainSerializer(_exact, when_used="json"),
-    Field(gt=0),
+    int, _from_text(parse_duration), PlainSerializer(_exact, when_used="json"), Field(gt=0)
 ]
 MAX_RETENTION_US = parse_duration("36525d")
 """100 years. Settings, API and database share this limit: no footage is older."""

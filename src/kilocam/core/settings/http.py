@@ -4,16 +4,9 @@ import ipaddress
 from contextlib import suppress
 from typing import Annotated, Self
 
-from pydantic import (
-    AfterValidator,
-    Field,
-    model_validator,
-)
+from pydantic import AfterValidator, Field, model_validator
 
-from kilocam.core.settings.fields import (
-    Section,
-    written_as,
-)
+from kilocam.core.settings.fields import Section, written_as
 
 _ORIGIN = written_as(r"(https?://[^/\s@?#]+/?)?", "write it as https://cams.example.org")
 

@@ -5,19 +5,9 @@ import re
 from typing import Annotated
 from urllib.parse import urlsplit
 
-from pydantic import (
-    AfterValidator,
-    BeforeValidator,
-    Field,
-    model_validator,
-)
+from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
-from kilocam.core.settings.fields import (
-    HOST_FORM,
-    Section,
-    SizeBytes,
-    written_as,
-)
+from kilocam.core.settings.fields import HOST_FORM, Section, SizeBytes, written_as
 
 
 def _machine_address(value: str) -> str:

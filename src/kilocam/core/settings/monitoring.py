@@ -3,15 +3,9 @@
 import re
 from typing import Annotated, Literal
 
-from pydantic import (
-    AfterValidator,
-    Field,
-)
+from pydantic import AfterValidator, Field
 
-from kilocam.core.settings.fields import (
-    Section,
-    written_as,
-)
+from kilocam.core.settings.fields import Section, written_as
 
 
 def _host_and_port(text: str) -> str:

@@ -2,10 +2,7 @@
 
 from typing import Annotated, Literal, Self
 
-from pydantic import (
-    Field,
-    model_validator,
-)
+from pydantic import Field, model_validator
 
 from kilocam.core.settings.fields import HOST_FORM, Section, checked_id, written_as
 from kilocam.core.types.camera_url import is_loopback

@@ -2,10 +2,7 @@
 
 from typing import Annotated
 
-from pydantic import (
-    AfterValidator,
-    Field,
-)
+from pydantic import AfterValidator, Field
 
 from kilocam.core.network.network_rule import check_network
 from kilocam.core.settings.fields import DurationUs, Section, checked_id, written_as

@@ -4,12 +4,7 @@ from datetime import tzinfo
 from typing import Annotated, Literal, Self
 from urllib.parse import urlsplit
 
-from pydantic import (
-    AfterValidator,
-    BeforeValidator,
-    Field,
-    model_validator,
-)
+from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
 from kilocam.core.errors import ConfigError
 from kilocam.core.languages import ENGLISH, parse_language

@@ -8,12 +8,7 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable
 
 from kilocam.core import CameraKey, ConfigError, Window
-from kilocam.core.database import (
-    RowRejected,
-    TenantDatabase,
-    TenantUnavailable,
-    UnknownTenant,
-)
+from kilocam.core.database import RowRejected, TenantDatabase, TenantUnavailable, UnknownTenant
 from kilocam.core.database.named_queries import load_queries
 from kilocam.events.search.query_parser import (
     OBJECT_CLASSES,

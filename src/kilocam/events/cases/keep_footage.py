@@ -26,13 +26,7 @@ from kilocam.fleet import (
 from kilocam.fleet.access import Caller, Problem, Reach
 from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.documents import change_document, put_document
-from kilocam.recording.evidence import (
-    Case,
-    CaseEvent,
-    CaseNote,
-    KeptClip,
-    OperationFiles,
-)
+from kilocam.recording.evidence import Case, CaseEvent, CaseNote, KeptClip, OperationFiles
 from kilocam.recording.playback import FootageTimeline, Playback
 
 _KIND = "keep_footage"

@@ -18,11 +18,7 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.access import Caller
 from kilocam.fleet.accounts import UserDirectory, hash_password
-from kilocam.recording.evidence import (
-    Case,
-    ClipFiles,
-    ShareLink,
-)
+from kilocam.recording.evidence import Case, ClipFiles, ShareLink
 
 _MAX_LINK_US = 365 * DAY_US
 

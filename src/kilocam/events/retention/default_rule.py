@@ -7,11 +7,7 @@ from pydantic import Field
 
 from kilocam.core.settings import StorageSettings
 from kilocam.core.types.api_model import ApiModel
-from kilocam.events.retention.preview import (
-    FootageLossOut,
-    RetentionPreview,
-    sum_losses,
-)
+from kilocam.events.retention.preview import FootageLossOut, RetentionPreview, sum_losses
 from kilocam.events.retention.rule_changes import RetentionDurations, format_durations
 from kilocam.events.retention.rule_store import (
     CHOSEN_RULE_ID,
@@ -32,8 +28,7 @@ class ChangeDefaultRetention(RetentionDurations):
     """The values that change; all others stay. `null`: the built-in value."""
 
     max_bytes: Annotated[
-        int | None,
-        Field(ge=10**6, le=2**53, description="Limit for the footage on each machine."),
+        int | None, Field(ge=10**6, le=2**53, description="Limit for the footage on each machine.")
     ] = None
 
     def over(self, old: StoredRetentionRule) -> StoredRetentionRule:

@@ -263,11 +263,7 @@ async def _apply_to_events(
 
 
 async def _apply_to_minutes(
-    transaction: Transaction,
-    key: CameraKey,
-    rule: Rule,
-    rules: Sequence[Rule],
-    minutes: range,
+    transaction: Transaction, key: CameraKey, rule: Rule, rules: Sequence[Rule], minutes: range
 ) -> None:
     before_us, after_us = reach_us(rule)
     end = minutes[-1] + MINUTE_US

@@ -8,12 +8,7 @@ from itertools import chain, zip_longest
 from kilocam.events.search.event_search import SearchStep
 from kilocam.events.search.query_parser import asks_for_cyclists
 from kilocam.events.search.ranking import ALL_CANDIDATES, CandidateLimits, CandidateStarts
-from kilocam.events.types import (
-    EmbeddingProgress,
-    PictureMatches,
-    SearchMatch,
-    SimilarEvent,
-)
+from kilocam.events.types import EmbeddingProgress, PictureMatches, SearchMatch, SimilarEvent
 from kilocam.fleet.names.zone_name import ZoneName
 
 

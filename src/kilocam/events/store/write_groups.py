@@ -42,9 +42,7 @@ class WriteGroups:
     """
 
     def __init__(
-        self,
-        write: Callable[[Sequence[WindowResult]], Awaitable[bool]],
-        gather_s: float = GATHER_S,
+        self, write: Callable[[Sequence[WindowResult]], Awaitable[bool]], gather_s: float = GATHER_S
     ) -> None:
         self._write = write
         self._gather_s = gather_s

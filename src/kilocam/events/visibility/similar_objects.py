@@ -7,15 +7,9 @@ from pydantic import BaseModel, ConfigDict
 
 from kilocam.core.types.geometry import Box
 from kilocam.events import EncodeImage, Event, EventFilter, SimilarEvent, SimilarityIndex
-from kilocam.events.errors import (
-    EventsUnavailable,
-    NoEmbedding,
-)
+from kilocam.events.errors import EventsUnavailable, NoEmbedding
 from kilocam.events.visibility.camera_lookup import CameraLookup
-from kilocam.events.visual_search.embeddings.same_object import (
-    SameObjects,
-    SameObjectSearch,
-)
+from kilocam.events.visual_search.embeddings.same_object import SameObjects, SameObjectSearch
 from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.documents import DocumentStore
 from kilocam.fleet.tenant_choices import load_privacy_switches

@@ -39,9 +39,7 @@ def make_plan(view: MachinesView, keys: str) -> PlacementPlan:
 
 
 def _allowed_machines(
-    view: MachinesView,
-    recorders: Mapping[str, MachineReport],
-    running: Mapping[str, MachineReport],
+    view: MachinesView, recorders: Mapping[str, MachineReport], running: Mapping[str, MachineReport]
 ) -> dict[str, frozenset[str]]:
     """The machines that may record each camera now. A drained one is better than none."""
     working = {name for name, each in running.items() if not (each.failure or each.is_stopping)}

@@ -201,11 +201,7 @@ class Mp4Writer:
     """
 
     def __init__(
-        self,
-        path: Path,
-        tracks: Sequence[MediaTrack],
-        *,
-        starts: Mapping[int, int] | None = None,
+        self, path: Path, tracks: Sequence[MediaTrack], *, starts: Mapping[int, int] | None = None
     ) -> None:
         self._path = path
         self._tracks, self._starts = tracks, starts

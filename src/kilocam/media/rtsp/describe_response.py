@@ -67,8 +67,5 @@ def read_offer(
 def _oddities(sdp: Sdp, media: tuple[SdpMedia, ...]) -> Iterator[tuple[Quirk, bool]]:
     yield Quirk.UNREADABLE_MEDIUM, sdp.unreadable > 0
     yield Quirk.ALL_BACK_CHANNELS, any(m.direction in ("sendonly", "inactive") for m in media)
-    yield (
-        Quirk.NO_RTPMAP,
-        any(not m.mapped and m.payload_type > _LAST_STATIC for m in media),
-    )
+    yield (Quirk.NO_RTPMAP, any(not m.mapped and m.payload_type > _LAST_STATIC for m in media))
     yield Quirk.NO_PARAMETER_SETS, any(lacks_parameter_sets(m) for m in media)

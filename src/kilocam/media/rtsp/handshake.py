@@ -272,8 +272,7 @@ class Handshake:
             self._quirks.add(Quirk.SEVERAL_CHALLENGES)
         if authenticator is None:
             self._fail(
-                FailureReason.UNAUTHORIZED,
-                "wants a user and a password; put them into its URL",
+                FailureReason.UNAUTHORIZED, "wants a user and a password; put them into its URL"
             )
         elif not authenticator.challenged(challenges) or self._challenged:
             self._fail(

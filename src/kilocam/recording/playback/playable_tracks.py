@@ -30,12 +30,7 @@ from kilocam.media.codecs import (
     h264_format,
     rtp_picture_format,
 )
-from kilocam.media.rtsp import (
-    AccessUnit,
-    UnitKind,
-    h265_parameter_sets,
-    sprop_parameter_sets,
-)
+from kilocam.media.rtsp import AccessUnit, UnitKind, h265_parameter_sets, sprop_parameter_sets
 from kilocam.media.rtsp.depacketize_mpeg4 import mpeg4_parameter_sets
 from kilocam.recording.playback.audio_formats import AudioUse, audio_format_for, sent_audio_format
 from kilocam.recording.playback.errors import NotPlayable

@@ -46,11 +46,7 @@ class WorkerThreads:
         self.reading = asyncio.Semaphore(limits.reads)
 
     async def run(
-        self,
-        limit: asyncio.Semaphore,
-        work: Callable[_P, _T],
-        *args: _P.args,
-        **kwargs: _P.kwargs,
+        self, limit: asyncio.Semaphore, work: Callable[_P, _T], *args: _P.args, **kwargs: _P.kwargs
     ) -> _T:
         """Run a function and return its result.
 
@@ -61,11 +57,7 @@ class WorkerThreads:
             return await self._in_thread(work, *args, **kwargs)
 
     async def run_patiently(
-        self,
-        limit: asyncio.Semaphore,
-        work: Callable[_P, _T],
-        *args: _P.args,
-        **kwargs: _P.kwargs,
+        self, limit: asyncio.Semaphore, work: Callable[_P, _T], *args: _P.args, **kwargs: _P.kwargs
     ) -> _T:
         """Like `run`, but retry a function that raises `Busy`, because players would give up."""
         deadline = time.monotonic() + self._wait_s

@@ -44,11 +44,7 @@ class MachineRecording:
         self._packets_at_s = self._ready_at_s = monotonic_s()
 
     def assign(
-        self,
-        plan: PlacementPlan | None,
-        listed: Mapping[str, ListedCamera],
-        *,
-        add_declared: bool,
+        self, plan: PlacementPlan | None, listed: Mapping[str, ListedCamera], *, add_declared: bool
     ) -> None:
         """Update the assignments.
 

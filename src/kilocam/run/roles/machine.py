@@ -5,9 +5,7 @@ from collections.abc import Callable
 from functools import partial
 
 from kilocam.core.metrics import ReadLabelled
-from kilocam.fleet.machines import (
-    MachineState,
-)
+from kilocam.fleet.machines import MachineState
 from kilocam.fleet.machines.overview import MachineOverview
 from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.message_schemas import create_bus

@@ -6,9 +6,7 @@ Events have the same format as in the API. The role needs the database, and foot
 import asyncio
 from functools import partial
 
-from kilocam.alerts.outputs import (
-    Delivery,
-)
+from kilocam.alerts.outputs import Delivery
 from kilocam.alerts.sending.runner import OutputMachine, OutputRunner
 from kilocam.core import Clock, SystemClock
 from kilocam.core.database import ControlDatabase, PoolLimits, TenantDatabase

@@ -26,15 +26,8 @@ from kilocam.core.operations import (
 from kilocam.core.settings import EdgeSettings
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.operation_kinds import ERASE_KIND
-from kilocam.events.retention.erased_rows.events import (
-    FIRST_EVENT,
-    EventCursor,
-)
-from kilocam.events.retention.erased_rows.tables import (
-    RowEraser,
-    find_holding_cases,
-    hold_writers,
-)
+from kilocam.events.retention.erased_rows.events import FIRST_EVENT, EventCursor
+from kilocam.events.retention.erased_rows.tables import RowEraser, find_holding_cases, hold_writers
 from kilocam.events.retention.erasure_orders import ErasureOrder, list_cases, refuse_if_held
 from kilocam.events.retention.erasures import add_erasure, erasure_progress, list_erasures
 from kilocam.fleet import AuditEntry, DocumentStore, put_document

@@ -16,11 +16,7 @@ from uuid import UUID
 from kilocam.alerts.outputs.home_assistant.site_states import ReportedStates
 from kilocam.core import DAY_US, now_us
 from kilocam.core.types.api_model import Nothing
-from kilocam.core.types.reported_status import (
-    IMPORTED_REASON,
-    IMPORTED_STATE,
-    ReportedCameraStatus,
-)
+from kilocam.core.types.reported_status import IMPORTED_REASON, IMPORTED_STATE, ReportedCameraStatus
 from kilocam.events import HourlyWindowCount, SiteEvent, SiteEventStore
 from kilocam.events.imported_ranges import ImportedRange
 from kilocam.events.kinds.analysis_results import TimedBox
@@ -55,15 +51,7 @@ _PART_BYTES = 512 << 10
 class FootageReceiver(Protocol):
     """Adds footage of sites to the log; blocking."""
 
-    def add(
-        self,
-        name: str,
-        at: int,
-        part: bytes,
-        size: int,
-        names: SiteCameraNames,
-        /,
-    ) -> int:
+    def add(self, name: str, at: int, part: bytes, size: int, names: SiteCameraNames, /) -> int:
         """Store a part; return how many bytes have arrived."""
         ...
 

@@ -8,11 +8,7 @@ from pydantic import BaseModel, Field
 
 from kilocam.alerts.health.checks import HealthCheck
 from kilocam.alerts.health.service import HealthService
-from kilocam.alerts.notifications.problems.findings import (
-    OFF,
-    Audience,
-    HealthFinding,
-)
+from kilocam.alerts.notifications.problems.findings import OFF, Audience, HealthFinding
 from kilocam.core import KilocamError
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet import Principal, Role

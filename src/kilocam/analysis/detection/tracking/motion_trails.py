@@ -90,10 +90,7 @@ class Trail:
 
 
 def follow_regions(
-    trails: Sequence[Trail],
-    objects: Sequence[Box],
-    scene: Scene,
-    at_us: int,
+    trails: Sequence[Trail], objects: Sequence[Box], scene: Scene, at_us: int
 ) -> list[Trail]:
     """Continue the trails with the regions of a picture; `objects` have events and move."""
     gap_us = MAX_SPARSE_GAP_US if scene.is_sparse else MAX_GAP_US

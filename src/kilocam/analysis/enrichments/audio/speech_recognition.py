@@ -81,10 +81,7 @@ def find_speech(sound: AudioSegment) -> list[AudioSegment]:
 class Transcriber:
     """The loaded speech model. Not thread-safe."""
 
-    def __init__(
-        self,
-        choice: SpeechModelChoice,
-    ) -> None:
+    def __init__(self, choice: SpeechModelChoice) -> None:
         self._choice = choice
         self._recogniser: WhisperRecogniser | None = WhisperRecogniser(choice.load())
         self._used_s = time.monotonic()

@@ -14,12 +14,7 @@ from numpy.typing import NDArray
 
 from kilocam.analysis.enrichments.embeddings.types import ImageEmbeddingTask, ObjectEmbeddingTask
 from kilocam.analysis.errors import FootageError, ModelError, format_error
-from kilocam.analysis.models.manifest import (
-    EMBEDDING_RUNTIME,
-    Model,
-    ModelManifest,
-    load_manifest,
-)
+from kilocam.analysis.models.manifest import EMBEDDING_RUNTIME, Model, ModelManifest, load_manifest
 from kilocam.analysis.models.onnx_session import OnnxSession
 from kilocam.analysis.picture_reader import PictureReader, StoredPicture
 from kilocam.analysis.pictures import Picture, PictureSource, picture_at
@@ -86,11 +81,7 @@ def _manifest_fault(manifest: ModelManifest) -> str:
 class ObjectEmbedder:
     """The loaded embedding model. Not thread-safe."""
 
-    def __init__(
-        self,
-        model: Model,
-        pictures: PictureSource,
-    ) -> None:
+    def __init__(self, model: Model, pictures: PictureSource) -> None:
         check_embedding_model(model.manifest)
         assert model.manifest.vectors is not None
         self._vectors = model.manifest.vectors

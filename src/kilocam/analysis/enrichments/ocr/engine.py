@@ -41,11 +41,7 @@ Corners = NDArray[np.float32]
 class OcrEngine:
     """The loaded OCR model. Not thread-safe."""
 
-    def __init__(
-        self,
-        model: Model,
-        pictures: PictureSource,
-    ) -> None:
+    def __init__(self, model: Model, pictures: PictureSource) -> None:
         self._pictures = pictures
         try:
             self._engine = rapidocr.RapidOCR(params=_OPTIONS)

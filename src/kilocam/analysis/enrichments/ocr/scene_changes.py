@@ -5,12 +5,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from kilocam.analysis.detection.motion.motion_detection import (
-    HEIGHT,
-    WIDTH,
-    Grey,
-    cells_under,
-)
+from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Grey, cells_under
 from kilocam.analysis.detection.motion.recent_motion import widen
 from kilocam.analysis.pictures import box_slices
 from kilocam.core.types.geometry import Box

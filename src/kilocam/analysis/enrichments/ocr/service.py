@@ -15,11 +15,7 @@ from kilocam.analysis.enrichments.declaration import (
     Failure,
     PastWindows,
 )
-from kilocam.analysis.enrichments.ocr.request_queue import (
-    OcrOptions,
-    OcrQueue,
-    OcrRequest,
-)
+from kilocam.analysis.enrichments.ocr.request_queue import OcrOptions, OcrQueue, OcrRequest
 from kilocam.analysis.enrichments.ocr.text_tracker import MAX_AGE_US, MAX_TEXTS
 from kilocam.analysis.enrichments.ocr.types import OcrOutcome, OcrTask
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers

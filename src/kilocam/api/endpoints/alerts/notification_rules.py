@@ -5,9 +5,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from kilocam.alerts.notifications import (
-    RuleConditions,
-)
+from kilocam.alerts.notifications import RuleConditions
 from kilocam.alerts.notifications.condition_targets import Obstacle
 from kilocam.alerts.notifications.rule_editor import (
     OneNotificationRule,

@@ -10,10 +10,7 @@ from kilocam.cameras.setup.camera_editor import SetupSite
 from kilocam.cameras.setup.csv_import import CsvImporter, ImportOut
 from kilocam.core.operations import NewOperation
 from kilocam.core.types.api_model import ApiModel, Nothing
-from kilocam.fleet import (
-    Role,
-    write_camera_csv,
-)
+from kilocam.fleet import Role, write_camera_csv
 from kilocam.fleet.access import BinaryAnswer, Caller
 
 

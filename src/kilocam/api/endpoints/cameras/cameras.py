@@ -22,13 +22,7 @@ from kilocam.core.types.reported_status import (
 )
 from kilocam.events.imported_ranges import ImportedExtent
 from kilocam.events.visibility.mask_access import redact_urls_for
-from kilocam.fleet import (
-    Camera,
-    CameraDetails,
-    Fleet,
-    FleetNotFound,
-    Role,
-)
+from kilocam.fleet import Camera, CameraDetails, Fleet, FleetNotFound, Role
 from kilocam.fleet.access import Caller, Reach, sees_unmasked
 from kilocam.fleet.access.tenant_reach import NetworkGuard, address_check
 from kilocam.fleet.accounts import UserDirectory

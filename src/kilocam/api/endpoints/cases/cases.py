@@ -23,10 +23,7 @@ from kilocam.core.types.api_model import Nothing
 from kilocam.events.cases.exports import EXPORT, ExportAnswer, Exports
 from kilocam.events.cases.keep_footage import KeepFootage, KeepSteps
 from kilocam.events.cases.store import CaseStore, name_author
-from kilocam.fleet import (
-    FleetNotFound,
-    Role,
-)
+from kilocam.fleet import FleetNotFound, Role
 from kilocam.fleet.access import BinaryAnswer, Caller, Reach
 from kilocam.recording.evidence import (
     Case,

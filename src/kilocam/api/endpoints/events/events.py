@@ -160,8 +160,7 @@ class FollowEvents(Restricted):
     """Start of a stream of events."""
 
     after: Annotated[
-        str,
-        Field(description="Id of the last event that you got. Default: only new events."),
+        str, Field(description="Id of the last event that you got. Default: only new events.")
     ] = ""
 
 

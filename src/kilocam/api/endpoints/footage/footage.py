@@ -72,10 +72,7 @@ class SnapshotIn(StreamParams, FisheyeParams):
     )
     part: Annotated[
         str,
-        Field(
-            max_length=100,
-            description="Part of the picture: x,y,width,height as fractions.",
-        ),
+        Field(max_length=100, description="Part of the picture: x,y,width,height as fractions."),
     ] = ""
     key_frame: Annotated[
         bool,

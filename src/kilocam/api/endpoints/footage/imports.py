@@ -56,8 +56,7 @@ class UploadVideo(ApiModel):
         Field(min_length=1, max_length=500, description="Its name or path, which may have a time."),
     ] = "video"
     fps: Annotated[
-        float | None,
-        Field(ge=0.1, le=240, description="Pictures a second of raw H.264 or H.265."),
+        float | None, Field(ge=0.1, le=240, description="Pictures a second of raw H.264 or H.265.")
     ] = None
     body: BodyStream
 

@@ -7,9 +7,7 @@ from pydantic import AfterValidator, Field
 from kilocam import __version__
 from kilocam.alerts.health.service import AreaState, HealthService
 from kilocam.alerts.health.system_checks import HealthUsageOut
-from kilocam.alerts.notifications.problems.findings import (
-    HealthFinding,
-)
+from kilocam.alerts.notifications.problems.findings import HealthFinding
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.cameras.types.analysis_effort import describe_effort
 from kilocam.core import format_time

@@ -38,18 +38,12 @@ from kilocam.events.reports.story.facts import StoryFacts
 from kilocam.events.reports.story.public_story import story_out
 from kilocam.events.reports.story.sentences import tell_story
 from kilocam.events.search.query_parser import stored_labels
-from kilocam.events.visibility.camera_lookup import (
-    CameraLookup,
-)
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access import Caller, Reach
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.sites.regions.camera_split import refuse_if_silent
-from kilocam.sites.review.calls import (
-    ReviewScope,
-    UnusualIncident,
-    redact_card,
-)
+from kilocam.sites.review.calls import ReviewScope, UnusualIncident, redact_card
 from kilocam.sites.review.incidents import Incidents, IncidentScope
 
 _MAX_MISSING = 50

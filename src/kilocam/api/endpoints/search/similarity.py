@@ -19,10 +19,7 @@ from kilocam.ask.reads.similar_events import DEFAULT_WAIT_S, find_route, find_si
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel, Moment
 from kilocam.core.types.geometry import WHOLE_PICTURE
-from kilocam.events import (
-    EventFilter,
-    SimilarEvent,
-)
+from kilocam.events import EventFilter, SimilarEvent
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.events.visibility.camera_lookup import permitted_cameras
 from kilocam.events.visibility.similar_objects import PictureUpload

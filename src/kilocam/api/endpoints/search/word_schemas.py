@@ -5,20 +5,11 @@ from typing import Annotated, Literal
 from pydantic import Field
 
 from kilocam.api.catalogue import RegionalAnswer
-from kilocam.api.endpoints.events.events import (
-    MAX_NAMES,
-    Limit,
-)
+from kilocam.api.endpoints.events.events import MAX_NAMES, Limit
 from kilocam.api.endpoints.typed_times import TypedTimes
 from kilocam.ask.reads.similar_events import DEFAULT_WAIT_S
 from kilocam.core.types.api_model import ApiModel, Moment
-from kilocam.events.public_event import (
-    AttributesOut,
-    Box,
-    DescribedBy,
-    Description,
-    Tags,
-)
+from kilocam.events.public_event import AttributesOut, Box, DescribedBy, Description, Tags
 from kilocam.events.types import EmbeddingProgress
 
 Wait = Annotated[

@@ -11,12 +11,7 @@ from kilocam.core import CameraKey, format_time
 from kilocam.core.types.api_model import ApiModel, Moment, Nothing
 from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 from kilocam.events.kinds.state_boxes import UNKNOWN_STATE
-from kilocam.events.reevaluation.past_states import (
-    PAST_DAYS,
-    OneStateBox,
-    PastStates,
-    StatePastOut,
-)
+from kilocam.events.reevaluation.past_states import PAST_DAYS, OneStateBox, PastStates, StatePastOut
 from kilocam.events.visual_search.state_teaching.service import StateTeaching
 from kilocam.fleet import DisplayName, InvalidField, Role
 from kilocam.fleet.access import BinaryAnswer, Caller, Reach

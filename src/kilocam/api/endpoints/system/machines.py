@@ -9,12 +9,7 @@ from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import SYSTEM, Role
 from kilocam.fleet.access import Caller, Problem
-from kilocam.fleet.machines import (
-    MachineState,
-    OrderName,
-    StateName,
-    describe_loss,
-)
+from kilocam.fleet.machines import MachineState, OrderName, StateName, describe_loss
 from kilocam.fleet.machines.admin import MachineAdmin
 
 

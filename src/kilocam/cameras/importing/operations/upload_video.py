@@ -8,9 +8,7 @@ from pydantic import Field
 
 from kilocam.cameras.importing.camera_names import suggest_camera
 from kilocam.cameras.importing.client import ImportClient
-from kilocam.cameras.importing.errors import (
-    VideoRefused,
-)
+from kilocam.cameras.importing.errors import VideoRefused
 from kilocam.cameras.importing.folders import frigate_camera
 from kilocam.cameras.importing.messages import UploadedFile, VideoFacts
 from kilocam.cameras.importing.start_times import find_start

@@ -4,12 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from kilocam.cameras.setup.frigate.addresses import FrigateAddresses
-from kilocam.cameras.setup.frigate.areas import (
-    Rules,
-    convert_classes,
-    convert_masks,
-    convert_zones,
-)
+from kilocam.cameras.setup.frigate.areas import Rules, convert_classes, convert_masks, convert_zones
 from kilocam.cameras.setup.frigate.settings_file import Setting, read_settings
 from kilocam.core import DAY_US, SECOND_US, ConfigError
 from kilocam.fleet.camera_details import convert_id

@@ -76,11 +76,7 @@ class DetectedSpan:
 
 
 def detect_labelled_pictures(
-    labels: Labels,
-    shown: Iterable[DecodedPicture],
-    detector: Detector,
-    *,
-    enlarge: bool = False,
+    labels: Labels, shown: Iterable[DecodedPicture], detector: Detector, *, enlarge: bool = False
 ) -> list[DetectedSpan]:
     """Run the detector on the labelled pictures of a film, as in the analysis.
 

@@ -231,8 +231,6 @@ def noisy(clean: Iterator[PictureArray], sigma: float) -> Iterator[PictureArray]
                 random.normal(0, sigma, shape).round().astype(np.int16) for _ in range(_FIELDS)
             ]
         field = np.roll(
-            fields[random.integers(_FIELDS)],
-            tuple(random.integers(picture.shape[:2])),
-            axis=(0, 1),
+            fields[random.integers(_FIELDS)], tuple(random.integers(picture.shape[:2])), axis=(0, 1)
         )
         yield np.clip(picture.astype(np.int16) + field, 0, 255).astype(np.uint8)

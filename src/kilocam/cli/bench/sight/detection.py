@@ -14,10 +14,7 @@ from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Mask, detect_motion
 from kilocam.analysis.detection.picture_detection import add_closer, detect_closer, detect_whole
 from kilocam.analysis.detection.plugins import Detector
-from kilocam.analysis.detection.unexplained_motion import (
-    UnexplainedMotion,
-    find_unexplained_motion,
-)
+from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion, find_unexplained_motion
 from kilocam.analysis.enrichments.strong_look.engine import StrongLookEngine
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.models.manifest import STRONG_MODEL, is_installed

@@ -16,10 +16,7 @@ from kilocam.core.types.retention_rule import FootageParts
 from kilocam.recording.log.disk import Disk
 from kilocam.recording.log.errors import FormatError
 from kilocam.recording.log.file_names import FileName
-from kilocam.recording.log.format import (
-    RecordKind,
-    payload_matches,
-)
+from kilocam.recording.log.format import RecordKind, payload_matches
 from kilocam.recording.log.maintain.rewrite import IsTaken, locked_for_rewrite, replace_file
 from kilocam.recording.log.scan import ScannedRecord, scan
 from kilocam.recording.log.sealed_file import SealedFile

@@ -8,10 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from kilocam.analysis import AnalysisService, WorkerPool
-from kilocam.analysis.scheduling.learned_thresholds import (
-    own_thresholds,
-    save_thresholds,
-)
+from kilocam.analysis.scheduling.learned_thresholds import own_thresholds, save_thresholds
 from kilocam.core.machine.limits import CoreShares, MachineLimits
 from kilocam.run.installation.installation import Installation
 from kilocam.run.supervisor.role_process import RoleProcess

@@ -398,10 +398,7 @@ async def _start_pool(
 
 
 async def _report(
-    child: RoleProcess,
-    bus: Bus,
-    analyst: AnalysisService,
-    problems: Callable[[], Iterable[str]],
+    child: RoleProcess, bus: Bus, analyst: AnalysisService, problems: Callable[[], Iterable[str]]
 ) -> None:
     while True:
         status = analyst.status()

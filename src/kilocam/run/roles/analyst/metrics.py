@@ -161,10 +161,7 @@ def _show_canary(metrics: Metrics, models: DetectorSelection) -> None:
         "canary", "Pictures to compare with the canary, by result.", ("what",), requests
     )
     metrics.watch_gauges(
-        "trial",
-        "Counts of the canary's trial, of all analysis processes.",
-        ("kind", "what"),
-        tally,
+        "trial", "Counts of the canary's trial, of all analysis processes.", ("kind", "what"), tally
     )
     metrics.watch_gauges(
         "trial_verdict",

@@ -16,9 +16,7 @@ from kilocam.api.input_checks import parse_input
 from kilocam.cameras.onvif.controls import CameraControls
 from kilocam.cameras.setup.csv_import import CsvImporter
 from kilocam.core import CameraKey
-from kilocam.events import (
-    CameraFaultStore,
-)
+from kilocam.events import CameraFaultStore
 from kilocam.events.retention.default_rule import DefaultRetention
 from kilocam.events.retention.preview import RetentionPreview
 from kilocam.events.retention.rule_changes import RetentionRules

@@ -41,10 +41,7 @@ from kilocam.api.endpoints.system.analysis_stats import AnalysisEndpoints
 from kilocam.api.endpoints.system.operation_states import OperationStateEndpoints
 from kilocam.api.endpoints.system.privacy import PrivacyEndpoints
 from kilocam.api.endpoints.system.time_zone import TimeZoneEndpoints
-from kilocam.events import (
-    ReportedEventStore,
-    SiteEventStore,
-)
+from kilocam.events import ReportedEventStore, SiteEventStore
 from kilocam.events.cases.exports import Exports
 from kilocam.events.corrections.store import CorrectionStore
 from kilocam.events.reevaluation.apply_rule import RuleEvaluation

@@ -21,14 +21,9 @@ from kilocam.core.bus import Bus
 from kilocam.core.database import TenantDatabase
 from kilocam.core.languages import use_language
 from kilocam.core.types.camera_rules import Redactions
-from kilocam.events import (
-    ChangeNotifications,
-    warm_up_search,
-)
+from kilocam.events import ChangeNotifications, warm_up_search
 from kilocam.events.visibility.mask_access import IncompleteMasks
-from kilocam.fleet import (
-    Fleet,
-)
+from kilocam.fleet import Fleet
 from kilocam.fleet.accounts.token_revocations import TokenRevoker
 from kilocam.media.codecs.hwaccel import DecoderSelector, try_devices
 from kilocam.recording.evidence import report_stray_clips

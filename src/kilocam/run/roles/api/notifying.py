@@ -8,12 +8,7 @@ from kilocam.alerts.abilities import AbilityReader
 from kilocam.alerts.absence.evidence import LocalEvidence
 from kilocam.alerts.checker import EventJudge
 from kilocam.alerts.health.camera_health import CameraHealthMonitor
-from kilocam.alerts.notifications import (
-    Inbox,
-    NotificationSender,
-    NotificationService,
-    PushSender,
-)
+from kilocam.alerts.notifications import Inbox, NotificationSender, NotificationService, PushSender
 from kilocam.alerts.notifications.absences import CHECK_S, AbsenceWatcher
 from kilocam.alerts.notifications.apprise_services import ServiceSender
 from kilocam.alerts.notifications.condition_targets import ConditionTargets
@@ -45,22 +40,13 @@ from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.core.database.exclusive_work import ExclusiveLock
 from kilocam.core.settings import Settings
 from kilocam.core.types.object_classes import SOUND
-from kilocam.events import (
-    BackfillRequestStore,
-    CameraFaultStore,
-    RuleHitStore,
-)
+from kilocam.events import BackfillRequestStore, CameraFaultStore, RuleHitStore
 from kilocam.events.kinds.faces import FACE_MODEL
 from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 from kilocam.events.reports.digest.daily_digest import DigestService
 from kilocam.events.reports.digest.digest_cache import DigestCache
 from kilocam.events.reports.story.facts import PathStore
-from kilocam.fleet import (
-    AddressCipher,
-    Principal,
-    Role,
-    load_camera_rules,
-)
+from kilocam.fleet import AddressCipher, Principal, Role, load_camera_rules
 from kilocam.fleet.access import Caller
 from kilocam.fleet.tenant_choices import load_time_zone
 from kilocam.run.installation.installation import Installation
