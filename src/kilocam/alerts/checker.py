@@ -27,17 +27,14 @@ class EventJudge(Protocol):
 
     async def models(self) -> PictureModels:
         """The models that can judge pictures now."""
-        ...
 
     async def keep_loaded(self) -> None:
         """Have the model in memory for the next check."""
-        ...
 
     async def check_event(
         self, tenant: str, event: Event, description: str, limit_s: float
     ) -> bool | None:
         """Whether the best picture of an event fits; None if no model could tell in time."""
-        ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

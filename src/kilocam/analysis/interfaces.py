@@ -27,11 +27,9 @@ class WindowSource(Protocol):
 
     async def next(self) -> LeaseChange:
         """Wait for the next change of the partition leases."""
-        ...
 
     async def release(self, partition: int) -> None:
         """Return a partition after `LeaseReturnRequested`."""
-        ...
 
     def read(
         self, partition: int, after: StreamPosition | None
@@ -40,11 +38,9 @@ class WindowSource(Protocol):
 
         Positions increase. `after=None` starts at the oldest message.
         """
-        ...
 
     async def unread(self, partition: int, after: StreamPosition | None) -> StreamBacklog | None:
         """The messages after a position; None if there are none."""
-        ...
 
 
 class TaskWorkers(Protocol[TaskT_contra, OutcomeT_co]):
@@ -57,7 +53,6 @@ class TaskWorkers(Protocol[TaskT_contra, OutcomeT_co]):
             FootageError: the footage cannot be read or decoded.
             WorkerError, ModelError: see `WorkerPool.do`.
         """
-        ...
 
 
 @light_value
@@ -92,11 +87,9 @@ class AnalysisObserver(Protocol):
 
     def looked(self, summary: AnalysisSummary) -> None:
         """A live window was analysed. Windows from the backlog are not reported."""
-        ...
 
     def dropped(self, partition: int) -> None:
         """The lease of a partition has ended."""
-        ...
 
 
 class ResultStorage(Protocol):
@@ -104,7 +97,6 @@ class ResultStorage(Protocol):
 
     async def load_checkpoint(self, partition: int) -> ResumePoint:
         """Load the checkpoint of a partition for this version of the pipeline."""
-        ...
 
     async def write_all(self, results: Sequence[WindowResult]) -> None:
         """Replace the contributions of each (camera, window start, version), all of one camera.
@@ -115,7 +107,6 @@ class ResultStorage(Protocol):
             ResultDeferred: this window cannot be stored yet, others can; it is written again later.
             ResultRejected: it can never be stored; the caller then reports it as skipped.
         """
-        ...
 
     async def write_many(self, results: Sequence[WindowResult]) -> UnwrittenResults:
         """Count windows without objects as analysed, many in one transaction.
@@ -123,7 +114,6 @@ class ResultStorage(Protocol):
         Returns the windows that must be written one by one, and those to pass in again later
         because the database of their tenant is unavailable.
         """
-        ...
 
     async def skip(self, windows: Sequence[SkippedWindow]) -> Sequence[SkippedWindow]:
         """Count windows as skipped, each once; an analysed window stays analysed.
@@ -131,8 +121,6 @@ class ResultStorage(Protocol):
         Returns the windows that cannot be stored yet. Windows that can never be stored are counted
         by the storage.
         """
-        ...
 
     async def save_checkpoints(self, positions: Mapping[int, StreamPosition]) -> None:
         """Save checkpoints: all windows up to these positions are analysed or skipped."""
-        ...

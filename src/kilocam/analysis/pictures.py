@@ -23,25 +23,20 @@ class Picture(Protocol):
     @property
     def at_us(self) -> int:
         """Presentation time."""
-        ...
 
     @property
     def width(self) -> int:
         """In pixels, before scaling."""
-        ...
 
     @property
     def height(self) -> int:
         """In pixels, before scaling."""
-        ...
 
     def rgb(self, width: int, height: int) -> NDArray[np.uint8]:
         """The whole picture scaled to height x width x 3, without keeping its aspect ratio."""
-        ...
 
     def grey(self, width: int, height: int) -> NDArray[np.uint8]:
         """The whole picture scaled to height x width; each cell is the mean of its pixels."""
-        ...
 
 
 PictureSource = Callable[[StoredPieces, int], Iterator[Picture]]
@@ -76,4 +71,3 @@ class PieceSource(Protocol):
 
     async def read(self, key: CameraKey, from_us: int, to_us: int) -> StoredPieces:
         """Pieces of [from, to), from the last key frame at or before `from_us`; empty: none."""
-        ...

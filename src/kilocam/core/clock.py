@@ -72,11 +72,9 @@ class Clock(Protocol):
 
     def wall_us(self) -> int:
         """Microseconds since 1970 UTC; jumps when the machine's clock is set."""
-        ...
 
     def monotonic_us(self) -> int:
         """Microseconds since a fixed moment; never goes back."""
-        ...
 
 
 class SystemClock:

@@ -17,17 +17,14 @@ class WindowName(Protocol):
     @property
     def tenant(self) -> str:
         """Tenant of the camera."""
-        ...
 
     @property
     def camera(self) -> str:
         """Id of the camera."""
-        ...
 
     @property
     def start_us(self) -> int:
         """Start of the window."""
-        ...
 
 
 class TraceBackend(Protocol):
@@ -35,39 +32,31 @@ class TraceBackend(Protocol):
 
     def request_span(self, traceparent: str, tracestate: str) -> AbstractContextManager[object]:
         """The first span of a request."""
-        ...
 
     def child_span(
         self, name: str, attributes: Attributes, *, calls_out: bool
     ) -> AbstractContextManager[object]:
         """A span inside the current one."""
-        ...
 
     def continued_span(
         self, name: str, traceparent: str, attributes: Attributes
     ) -> AbstractContextManager[object]:
         """A span below a stored one."""
-        ...
 
     def traceparent(self) -> str:
         """The current span as text."""
-        ...
 
     def window_span(self, name: str, window: WindowName) -> AbstractContextManager[object]:
         """A span in the trace of a window."""
-        ...
 
     def begin_window(self, window: WindowName, attributes: Attributes) -> None:
         """Send the root span of a window, from its start until now."""
-        ...
 
     def describe(self, attributes: Attributes, *, name: str, error: str) -> None:
         """Add to the current span."""
-        ...
 
     def add_event(self, name: str, attributes: Attributes) -> None:
         """Add an event to the current span."""
-        ...
 
 
 class _Process:

@@ -60,13 +60,11 @@ class AbsenceEvidence(Protocol):
         self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int
     ) -> FitPage:
         """The events that fit a condition apart from its absence."""
-        ...
 
     async def blind_cameras(
         self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int
     ) -> Sequence[str]:
         """Those at which such an event may have gone unnoticed."""
-        ...
 
 
 @dataclass(frozen=True, slots=True)

@@ -43,11 +43,9 @@ class CursorStore(Protocol):
 
     async def now(self) -> OutputCursor | None:
         """The current cursor."""
-        ...
 
     async def begin(self, at: str) -> None:
         """Start at a position."""
-        ...
 
     async def move(
         self,
@@ -58,7 +56,6 @@ class CursorStore(Protocol):
         refused: tuple[OutputDeadLetter, ...] = (),
     ) -> None:
         """Move the cursor after an acknowledgement."""
-        ...
 
 
 class Delivery:

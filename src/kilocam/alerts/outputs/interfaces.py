@@ -58,11 +58,9 @@ class ChangeSource(Protocol):
 
     async def now_at(self) -> str:
         """The cursor after all current changes."""
-        ...
 
     async def read(self, after: str, limit: int) -> OutgoingBatch:
         """Read up to `limit` changes after a cursor."""
-        ...
 
 
 class Output(Protocol):
@@ -75,11 +73,9 @@ class Output(Protocol):
 
     async def __aenter__(self) -> Self:
         """Prepare the output; it connects later."""
-        ...
 
     async def __aexit__(self, *_: object) -> None:
         """Close connections quickly."""
-        ...
 
     async def idle(self) -> None:
         """Keep the connection alive while no events wait.
@@ -87,7 +83,6 @@ class Output(Protocol):
         Raises:
             OutputUnavailable: the receiver cannot be reached.
         """
-        ...
 
     async def deliver(self, items: Sequence[OutgoingEvent], after: str) -> None:
         """Deliver events and return once all are acknowledged; keeps the order of each camera.
@@ -100,7 +95,6 @@ class Output(Protocol):
             OutputUnavailable: some are not acknowledged; try again later.
             OutputRefused: one of them will never be accepted.
         """
-        ...
 
 
 class ConfiguredOutput(Output, Protocol):
@@ -112,7 +106,6 @@ class ConfiguredOutput(Output, Protocol):
         Raises:
             OutputUnavailable: the receiver cannot be reached, or refuses the login.
         """
-        ...
 
 
 OpenAddress = Callable[[str], Awaitable[str]]

@@ -46,7 +46,6 @@ class BackfillStorage(Protocol):
 
     async def next(self, partitions: Collection[int]) -> BackfillRange | None:
         """Return the next range of a camera in these partitions, or None if there is none."""
-        ...
 
     async def save_result(
         self, backfill_range: BackfillRange, result: BackfillResult
@@ -59,7 +58,6 @@ class BackfillStorage(Protocol):
         Raises:
             ResultRejected: The result cannot be stored.
         """
-        ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

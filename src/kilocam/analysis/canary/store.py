@@ -46,7 +46,6 @@ class TrialStore(Protocol):
         Raises:
             KilocamError: the store is unavailable; add these counts to the next call.
         """
-        ...
 
 
 class BusTrialStore:

@@ -30,12 +30,10 @@ class ObjectDetector(Protocol):
     @property
     def width(self) -> int:
         """Width of its input in pixels."""
-        ...
 
     @property
     def height(self) -> int:
         """Height of its input in pixels."""
-        ...
 
     def detect(self, pixels: Pixels, aspect: float, at_us: int) -> list[Detection]:
         """Detect objects with a score of at least `MIN_SCORE`, without duplicates.
@@ -45,7 +43,6 @@ class ObjectDetector(Protocol):
             aspect: width by height of the original picture.
             at_us: time of the picture.
         """
-        ...
 
 
 class ScalingDetector(Protocol):
@@ -53,11 +50,9 @@ class ScalingDetector(Protocol):
 
     def input_size(self, width: int, height: int) -> tuple[int, int]:
         """Width and height to which a picture of this size is scaled."""
-        ...
 
     def detect(self, pixels: Pixels, aspect: float, at_us: int) -> list[Detection]:
         """As `ObjectDetector.detect`, with pixels of the picture's `input_size`."""
-        ...
 
 
 @runtime_checkable
@@ -66,7 +61,6 @@ class GuessingDetector(Protocol):
 
     def detect_with_guesses(self, pixels: Pixels, aspect: float, at_us: int) -> list[Detection]:
         """The result of `detect`, followed by detections with `is_guess`."""
-        ...
 
 
 Detector = ObjectDetector | ScalingDetector

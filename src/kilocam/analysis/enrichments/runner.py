@@ -37,17 +37,14 @@ class ProgressStorage(Protocol):
 
     async def save(self, checkpoints: Mapping[int, Mapping[str, int]]) -> None:
         """Save the times of the enrichments, by partition."""
-        ...
 
     async def load(self, partition: int) -> dict[str, int]:
         """The saved times of a partition, by enrichment."""
-        ...
 
     async def load_analysis(
         self, partition: int, looked_us: int, before_us: int, away: dict[str, int]
     ) -> list[StoredAnalysis]:
         """What was analysed since `looked_us`, of footage before `before_us`; updates `away`."""
-        ...
 
 
 @dataclass(slots=True, kw_only=True)

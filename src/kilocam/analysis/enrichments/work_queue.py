@@ -14,7 +14,6 @@ class CameraRequest(Protocol):
     @property
     def key(self) -> CameraKey:
         """The camera."""
-        ...
 
 
 RequestT = TypeVar("RequestT", bound=CameraRequest)

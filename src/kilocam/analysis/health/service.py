@@ -26,11 +26,9 @@ class UsualViewStore(Protocol):
 
     async def usual_views(self, tenant: str, cameras: Sequence[str]) -> Mapping[str, bytes]:
         """The saved views by camera, unless Kilocam has turned it since."""
-        ...
 
     async def save_usual_views(self, tenant: str, views: Mapping[str, bytes]) -> None:
         """Save views by camera."""
-        ...
 
 
 class PictureHealthService:

@@ -64,11 +64,9 @@ class IndexedPieces(Protocol):
     @property
     def keys_us(self) -> Sequence[int]:
         """The times of its key frames, in order."""
-        ...
 
     def read(self, number: int, *, is_alone: bool) -> Iterator[tuple[CameraSession, Piece]]:
         """The pieces from one of them on, or those of that key frame alone."""
-        ...
 
 
 class ImportedFootage:

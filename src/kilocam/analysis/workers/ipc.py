@@ -80,7 +80,6 @@ class WorkerTask(Protocol):
     @property
     def what(self) -> str:
         """Camera and time, for error messages."""
-        ...
 
 
 class _ValuePickler(pickle.Pickler):

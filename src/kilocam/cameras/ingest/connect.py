@@ -80,7 +80,6 @@ class Dialler(Protocol):
 
     async def dial(self, address: tuple[str, int]) -> socket.socket:
         """Open a non-blocking TCP socket; raises `OSError`."""
-        ...
 
 
 class PipelineHandle(Protocol):
@@ -89,25 +88,20 @@ class PipelineHandle(Protocol):
     @property
     def url(self) -> str:
         """Its RTSP URL."""
-        ...
 
     @property
     def graph(self) -> str:
         """The abstract Unix socket that gives the running pipeline as a graph, in DOT."""
-        ...
 
     @property
     def kind(self) -> str:
         """Kind of the error that ended it: `not-found`, `not-authorized` or another one."""
-        ...
 
     async def last_words(self) -> str:
         """Wait for the reason why it ended; empty if there is none."""
-        ...
 
     def stop(self) -> None:
         """End the process, whatever its state."""
-        ...
 
 
 class TcpDialler:

@@ -104,7 +104,6 @@ class PipelineRunner(Protocol):
 
     async def start(self, pipeline: GStreamerPipeline) -> PipelineHandle:
         """Start a pipeline that plays by RTSP; raises `KilocamError` if this machine cannot."""
-        ...
 
 
 def gstreamer_pipeline_for(address: str) -> GStreamerPipeline | None:

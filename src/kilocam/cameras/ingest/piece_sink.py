@@ -10,12 +10,9 @@ class PieceSink(Protocol):
 
     def open_session(self, session: CameraSession) -> None:
         """Start a session of a camera; its pieces follow."""
-        ...
 
     def append(self, piece: Piece) -> None:
         """Store a piece of a session that was opened before."""
-        ...
 
     def gap(self, tenant: str, camera: str, gap: Gap) -> None:
         """Store that no footage was received in a period, and the cause."""
-        ...

@@ -35,7 +35,6 @@ class PollTarget(Protocol):
 
     def poll(self, now_us: int, buffer: memoryview) -> int:
         """Read available data; return microseconds until the next read, or 0 to stop."""
-        ...
 
 
 class PollWheel:

@@ -62,15 +62,12 @@ class ConnectionOwner(Protocol):
 
     def check_room(self) -> None:
         """Raise if no further client may be admitted."""
-        ...
 
     def note_refusal(self, address: str, error: KilocamError) -> Problem:
         """Count and log a refusal; returns what the client may know of it."""
-        ...
 
     def log_once(self, address: str, text: str) -> None:
         """Log a line about a client."""
-        ...
 
 
 class RestreamConnection:

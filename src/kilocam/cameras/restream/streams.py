@@ -51,15 +51,12 @@ class PacketSink(Protocol):
 
     def write(self, data: bytes, /) -> None:
         """Queue frames."""
-        ...
 
     def get_write_buffer_size(self) -> int:
         """The bytes that wait."""
-        ...
 
     def is_closing(self) -> bool:
         """Whether it takes no more."""
-        ...
 
 
 @dataclass(slots=True, eq=False)

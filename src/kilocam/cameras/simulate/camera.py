@@ -20,11 +20,9 @@ class CameraClient(Protocol):
 
     def end(self, reason: str, *, reset: bool) -> None:
         """Wait until the sent data has arrived, then close."""
-        ...
 
     def interrupt(self) -> None:
         """The camera's behaviour has changed."""
-        ...
 
 
 class SimulatorCamera:

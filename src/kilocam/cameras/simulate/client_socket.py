@@ -25,19 +25,15 @@ class BlockWire(Protocol):
     @property
     def broken(self) -> bool:
         """Whether the client is gone."""
-        ...
 
     def send_block(self, data: bytes | bytearray) -> bool:
         """Send a block; `False` if there is no room for it."""
-        ...
 
     def written(self) -> int:
         """Number of bytes that may have arrived."""
-        ...
 
     def acknowledged(self) -> int:
         """Number of bytes that have arrived."""
-        ...
 
 
 class ClientSocket:

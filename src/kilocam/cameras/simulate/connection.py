@@ -69,19 +69,15 @@ class ConnectionServer(Protocol):
 
     def camera(self, path: str) -> SimulatorCamera | None:
         """The camera at a path; `None` if there is none."""
-        ...
 
     def opened(self, record: ConnectionHistory) -> None:
         """A client has started to play."""
-        ...
 
     def connections_of(self, camera: int) -> int:
         """Number of connections that have played this camera so far."""
-        ...
 
     def closed(self, connection: "ClientConnection") -> None:
         """The connection is closed."""
-        ...
 
 
 class ClientConnection:

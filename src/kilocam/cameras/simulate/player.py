@@ -43,7 +43,6 @@ class SimulatorClock(Protocol):
 
     def wall_us(self, monotonic: float) -> int:
         """Wall time of a monotonic time in seconds."""
-        ...
 
 
 @dataclass(slots=True)

@@ -17,7 +17,6 @@ class TimerMember(Protocol):
 
     def turn(self, now: float) -> float | None:
         """Do the due work; return the next time (monotonic seconds), or `None` to stop."""
-        ...
 
 
 class TimerWheel:

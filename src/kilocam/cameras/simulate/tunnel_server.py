@@ -16,11 +16,9 @@ class Tunnel(Protocol):
 
     def decode(self, data: bytes) -> tuple[bytes, bytes]:
         """The RTSP in received bytes, and an answer to send. Raises `ValueError` at the end."""
-        ...
 
     def encode(self, data: bytes) -> bytes:
         """The bytes to send for RTSP."""
-        ...
 
 
 def session_cookie(head: bytes) -> bytes:

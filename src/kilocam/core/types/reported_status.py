@@ -60,11 +60,9 @@ class CameraStatusSource(Protocol):
 
     async def figures(self) -> Mapping[CameraKey, ReportedCameraStatus]:
         """The last status of each camera."""
-        ...
 
     async def graph(self, key: CameraKey) -> str:
         """The GStreamer pipeline of a camera in DOT format; empty if none runs."""
-        ...
 
 
 def offline_reason(state: str | None) -> str:

@@ -40,7 +40,6 @@ class PictureSearch(Protocol):
 
     async def prepare(self, tenant: str, text: str, wanted: EventFilter, /) -> RankPictures | None:
         """Begin a search; None if there is no model for it."""
-        ...
 
 
 class HybridSearch:

@@ -67,7 +67,6 @@ class StreamReportSource(Protocol):
 
     async def report(self, key: CameraKey, at_us: int) -> StreamReport:
         """The streams of a camera at a moment."""
-        ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -17,19 +17,15 @@ class NetworkGuard(Protocol):
 
     async def check_host(self, tenant: str, host: str) -> None:
         """Raise `AddressClosed` if a host has no open address now."""
-        ...
 
     async def service_address(self, tenant: str, host: str) -> str:
         """An open address of a receiver; raises `AddressClosed`, or `OSError` without any."""
-        ...
 
     def limit(self, tenant: str, *, restricted: bool) -> AbstractContextManager[None]:
         """If `restricted`, apply the tenant's rule to the connections made inside."""
-        ...
 
     def note_change(self, tenant: str) -> None:
         """A camera of this tenant has changed."""
-        ...
 
 
 def address_check(networks: NetworkGuard, caller: Caller) -> AddressCheck | None:

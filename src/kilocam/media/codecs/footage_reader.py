@@ -26,11 +26,9 @@ class PacketReader(Protocol[_Unit_co]):
         self, payload: bytes, media_ts: int | None = None, *, discontinuity: bool = False
     ) -> Iterator[_Unit_co]:
         """The access units that a payload completes."""
-        ...
 
     def flush(self) -> Sequence[_Unit_co]:
         """The unfinished access units."""
-        ...
 
 
 class FootageReader(Generic[_Unit]):

@@ -82,15 +82,12 @@ class Depacketizer(Protocol):
 
     def push(self, payload: bytes, ts: int, *, marker: bool, lost: int) -> list[AccessUnit]:
         """Add the next packet; `lost` is the number of packets missing before it."""
-        ...
 
     def settle(self) -> list[AccessUnit]:
         """Return units that are certainly complete, although no later packet has confirmed it."""
-        ...
 
     def flush(self) -> list[AccessUnit]:
         """Return the remaining units; the next packet may start anywhere."""
-        ...
 
 
 class RawDepacketizer:

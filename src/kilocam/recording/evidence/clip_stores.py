@@ -49,19 +49,15 @@ class ClipStore(Protocol):
 
     async def put(self, tenant: str, clip_id: str, file: Path) -> None:
         """Store a copy of a file."""
-        ...
 
     async def size(self, tenant: str, clip_id: str) -> int | None:
         """The size of a complete copy; None if there is none."""
-        ...
 
     async def read(self, tenant: str, clip_id: str, start: int, end: int) -> bytes:
         """The bytes [start, end), a few megabytes at most."""
-        ...
 
     async def remove(self, tenant: str, clip_id: str) -> None:
         """Delete the copy if there is one."""
-        ...
 
 
 class BucketClips:

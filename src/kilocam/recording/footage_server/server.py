@@ -43,27 +43,21 @@ class ServedLog(Protocol):
         self, key: CameraKey, callback: Callable[[CameraSession, Piece], None]
     ) -> CameraSession | None:
         """Call `callback` with each new piece; returns the current session."""
-        ...
 
     def untap(self, key: CameraKey, callback: Callable[[CameraSession, Piece], None]) -> None:
         """End a `tap`."""
-        ...
 
     def where(self, key: CameraKey, from_us: int, to_us: int) -> UnsealedFileList:
         """Index entries in unsealed files."""
-        ...
 
     def camera_keys(self) -> list[CameraKey]:
         """The cameras that the recorder knows."""
-        ...
 
     def unsealed(self, key: CameraKey) -> int:
         """Maximum number of these entries."""
-        ...
 
     def status(self) -> LogStatus:
         """The state of the writer."""
-        ...
 
 
 class FootageServer:

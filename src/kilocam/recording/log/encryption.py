@@ -36,15 +36,12 @@ class TenantKeys(Protocol):
 
     def writing_key(self, tenant: str) -> tuple[int, bytes]:
         """Id and secret of the key for new footage. There always is one."""
-        ...
 
     def find(self, tenant: str, key_id: int) -> bytes | None:
         """The secret of a key; None if this machine does not have it."""
-        ...
 
     def why_missing(self, tenant: str, key_id: int) -> str:
         """Why `find` has no key, with the remedy."""
-        ...
 
 
 class _NoKeys:

@@ -36,7 +36,6 @@ class GopSink(Protocol):
 
         Runs in the event loop and never blocks.
         """
-        ...
 
 
 class GopTracker:

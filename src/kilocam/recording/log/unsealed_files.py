@@ -29,7 +29,6 @@ class UnsealedFileLookup(Protocol):
 
     def where(self, key: CameraKey, from_us: int, to_us: int) -> UnsealedFileList | None:
         """Entries that overlap [from_us, to_us), and all sessions; None if no recorder answers."""
-        ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

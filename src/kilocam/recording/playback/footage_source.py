@@ -17,21 +17,17 @@ class FootageSource(Protocol):
 
     def coverage(self, key: CameraKey, from_us: int, to_us: int) -> tuple[list[Span], list[Gap]]:
         """Recorded ranges and gaps, without overlap."""
-        ...
 
     def pieces(
         self, key: CameraKey, from_us: int, to_us: int, *, exact: bool = False
     ) -> Iterator[tuple[CameraSession, Piece]]:
         """Pieces from the last key frame at or before `from_us`; `exact`: from that moment on."""
-        ...
 
     def marks(self, key: CameraKey, from_us: int, to_us: int) -> list[PieceRef]:
         """References to the pieces of [from_us, to_us), without their bytes."""
-        ...
 
     def read(self, marks: Iterable[PieceRef]) -> Iterator[tuple[CameraSession, Piece]]:
         """The pieces for references from `marks`."""
-        ...
 
 
 class LiveFootageSource(Protocol):
@@ -39,7 +35,6 @@ class LiveFootageSource(Protocol):
 
     def follow(self, key: CameraKey) -> AsyncIterator[tuple[CameraSession, Piece]]:
         """Pieces from now on until the recorder stops; a generator that can be closed."""
-        ...
 
 
 def has_break(before: IndexEntry, after: IndexEntry) -> bool:

@@ -71,7 +71,6 @@ class Packager(Protocol):
 
     def push(self, message: LiveFormats | LiveSamples) -> list[LiveMessage]:
         """Take formats or samples, and give the messages that are ready."""
-        ...
 
 
 def packager_for(wanted: ViewerFormat) -> Packager:

@@ -29,15 +29,12 @@ class FaceSampler(Protocol):
 
     def is_installed(self) -> bool:
         """Whether this machine has the model."""
-        ...
 
     async def from_photo(self, data: bytes) -> FaceSample:
         """The only face of an uploaded file."""
-        ...
 
     async def from_event(self, tenant: str, event: Event, masks: Redactions) -> FaceSample:
         """The best face of a person's event that is under no mask."""
-        ...
 
 
 @dataclass(frozen=True, slots=True)

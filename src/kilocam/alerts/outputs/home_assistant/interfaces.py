@@ -63,24 +63,18 @@ class Home(Protocol):
 
     async def load_state(self) -> HomeState:
         """Read its cameras and its mode."""
-        ...
 
     async def zone_visits(self, items: Sequence[OutgoingEvent]) -> ZoneVisits:
         """When these events were in which zones."""
-        ...
 
     async def last_event(self, camera: str) -> EventMoments | None:
         """The newest stored event that is neither a fault nor OCR text."""
-        ...
 
     async def picture(self, camera: str, at_us: int) -> bytes:
         """A JPEG with the camera's present masks."""
-        ...
 
     async def set_away(self, *, away: bool) -> None:
         """Switch the mode, and note it in the audit log."""
-        ...
 
     async def set_muted(self, camera: str, *, muted: bool, until_us: int | None = None) -> None:
         """Switch a camera's notifications, and note it in the audit log."""
-        ...

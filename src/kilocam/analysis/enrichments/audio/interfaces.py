@@ -15,7 +15,6 @@ class AudioStorage(Protocol):
 
     async def audio_progress(self, key: CameraKey) -> Sequence[AudioProgress]:
         """Return the unfinished ranges of a camera in order of time."""
-        ...
 
     async def start_live_audio(self, key: CameraKey, at_us: int, instead_of: int | None) -> None:
         """Start a live range, unless the camera has another one.
@@ -25,7 +24,6 @@ class AudioStorage(Protocol):
             at_us: Start of the range.
             instead_of: Start of the present live range. It ends at `at_us` and becomes backlog.
         """
-        ...
 
     async def save_transcript(
         self,
@@ -47,16 +45,12 @@ class AudioStorage(Protocol):
         Returns:
             False if the progress was already beyond `from_us`. Then nothing is stored.
         """
-        ...
 
     async def save_silence(self, silences: Sequence[tuple[CameraKey, int, int]]) -> None:
         """Store progress of ranges without speech or sounds: camera, start and progress of each."""
-        ...
 
     async def delete_finished_audio(self, key: CameraKey) -> None:
         """Delete the finished ranges of a camera."""
-        ...
 
     async def end_live_audio(self, since: Sequence[tuple[CameraKey, int]]) -> None:
         """End the live ranges of cameras that have had no audio since the given times."""
-        ...

@@ -53,7 +53,6 @@ class CaptionModel(Protocol):
 
     async def ask(self, question: PictureQuestion) -> str:
         """Return the model's answer; raises `LlmError`."""
-        ...
 
 
 class CaptionStorage(Protocol):
@@ -66,15 +65,12 @@ class CaptionStorage(Protocol):
         self, key: CameraKey, event_id: str, day: date, budget: int
     ) -> CaptionReservation:
         """Count a caption against the budget, if the event needs one and the budget allows it."""
-        ...
 
     async def release_caption(self, tenant: str, day: date) -> None:
         """Return an unused reservation to the budget."""
-        ...
 
     async def save_caption(self, key: CameraKey, event_id: str, caption: str, model: str) -> bool:
         """Store a caption. Returns False if the event was deleted or has a caption."""
-        ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

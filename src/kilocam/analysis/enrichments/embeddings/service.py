@@ -23,7 +23,6 @@ class EmbeddingStorage(Protocol):
             ResultDeferred: The database cannot store embeddings now; the message says why.
             ResultRejected: This embedding cannot be stored.
         """
-        ...
 
 
 @dataclass(eq=False)

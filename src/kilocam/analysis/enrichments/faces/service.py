@@ -64,25 +64,20 @@ class FaceStorage(Protocol):
 
     async def load_face(self, key: CameraKey, event_id: str) -> str | None:
         """The `face` of an event; None if the event is gone."""
-        ...
 
     async def save_face(
         self, key: CameraKey, event_id: str, face: str, person_id: str, *, boxes: Sequence[Box]
     ) -> bool:
         """False if the event or the person is gone, or the event has this result or a better."""
-        ...
 
     async def load_gallery(self, tenant: str) -> FaceGallery:
         """All enrolled people, or an error: one who is left out would be a stranger."""
-        ...
 
     async def load_masks(self, key: CameraKey) -> Redactions:
         """The masks of a camera."""
-        ...
 
     async def load_objects(self, key: CameraKey, from_us: int, to_us: int) -> list[Contribution]:
         """The stored detections of the windows in a range."""
-        ...
 
 
 @dataclass(eq=False)

@@ -37,7 +37,6 @@ class OcrStorage(Protocol):
         Raises:
             ResultDeferred, ResultRejected: The text cannot be stored.
         """
-        ...
 
 
 @dataclass(eq=False)

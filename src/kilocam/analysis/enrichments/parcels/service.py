@@ -56,15 +56,12 @@ class ParcelStorage(Protocol):
 
     async def add(self, key: CameraKey, parcel: Contribution, before_us: int) -> bool:
         """Store the event of a change since `before_us`; False if that change has one already."""
-        ...
 
     async def replace(self, key: CameraKey, parcel: Contribution) -> None:
         """Store such an event again."""
-        ...
 
     async def find_reported_person(self, key: CameraKey, from_us: int, to_us: int) -> str:
         """The id of the camera's own detection of a person in a range, if any."""
-        ...
 
 
 @dataclass(eq=False, kw_only=True)

@@ -26,13 +26,11 @@ class PlateStorage(Protocol):
 
     async def needs_plate(self, key: CameraKey, event_id: str) -> bool:
         """Whether an event exists and has no plate."""
-        ...
 
     async def save_plate(
         self, key: CameraKey, event_id: str, plate: str, *, boxes: Sequence[Box]
     ) -> bool:
         """Save the plate of an event; False if the event is gone or has one."""
-        ...
 
 
 @dataclass(eq=False)

@@ -61,7 +61,6 @@ class ObjectStorage(Protocol):
         Raises:
             ResultDeferred, ResultRejected: they cannot be stored.
         """
-        ...
 
 
 async def _no_corrections(_key: CameraKey) -> CameraCorrections:

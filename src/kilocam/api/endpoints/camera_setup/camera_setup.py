@@ -82,15 +82,12 @@ class CameraProber(Protocol):
 
     async def probe(self, url: str) -> ProbeOut:
         """Play one address."""
-        ...
 
     async def find(self, address: str, brand: str, *, is_onvif: bool) -> FoundStreamsOut:
         """Search the streams at an address with its login, and play them."""
-        ...
 
     async def find_sub_stream(self, camera: Assignment) -> tuple[SubStreamOut, str]:
         """The result, and the sub stream's address with its login; none found is no error."""
-        ...
 
 
 class StorageOut(ApiModel):

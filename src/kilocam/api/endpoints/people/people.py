@@ -36,11 +36,9 @@ class NameCopies(Protocol):
 
     async def rename_person(self, tenant: str, old: str, new: str) -> None:
         """Follow a new name."""
-        ...
 
     async def forget_person(self, tenant: str, name: str) -> None:
         """Drop a name."""
-        ...
 
 
 class EnrolFromPhoto(InLanguage):

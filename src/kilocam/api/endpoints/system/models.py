@@ -45,19 +45,15 @@ class ModelSource(Protocol):
 
     async def machines(self) -> Sequence[MachineModels]:
         """This machine first."""
-        ...
 
     async def add(self, name: str) -> None:
         """Begin the installation, and return."""
-        ...
 
     async def stop(self, name: str) -> None:
         """Stop the installation; an installed model stays."""
-        ...
 
     async def remove(self, name: str) -> None:
         """Remove the model; raises `KilocamError` if it stays."""
-        ...
 
 
 class MachineModelOut(ApiModel):

@@ -68,15 +68,12 @@ class ActivityMeter(Protocol):
 
     def add_frame_size(self, size: int) -> None:
         """Set the size of the sampled frame."""
-        ...
 
     def take(self) -> PieceComplexity:
         """Return the activity of the frames sampled since the last call."""
-        ...
 
     def continues(self, head: bytes) -> bool:
         """Whether a payload with these first bytes is a further slice of the same frame."""
-        ...
 
     def classify(self, data: bytes, body: int, end: int) -> int:
         """Determine what the RTP payload `data[body:end]` shows about its access unit.
@@ -85,7 +82,6 @@ class ActivityMeter(Protocol):
             KEY or OTHER for the first slice; BEGIN for parameter sets before a key frame; otherwise
             UNDECIDED.
         """
-        ...
 
 
 class SliceQpReader(Protocol):
@@ -93,7 +89,6 @@ class SliceQpReader(Protocol):
 
     def qp(self, head: bytes) -> int | None:
         """The quantiser of a slice from its first bytes; None if it cannot be read."""
-        ...
 
 
 @shared_with(compiled_packet_loop())

@@ -30,7 +30,6 @@ class TextModel(Protocol):
 
     def logit_scale(self, model: str, /) -> float:
         """What turns the model's cosines into logits; 0 if its manifest does not say."""
-        ...
 
     async def encode(self, model: str, text: str, /) -> Sequence[float]:
         """Embed a text.
@@ -38,7 +37,6 @@ class TextModel(Protocol):
         Raises:
             EventsUnavailable: the model does not work.
         """
-        ...
 
 
 class DescriptionSearch:

@@ -45,11 +45,9 @@ class EventEmbedder(Protocol):
 
     def appearance_model(self) -> str:
         """Reference of the model that embeds every object; empty if there is none."""
-        ...
 
     def description_model(self) -> str:
         """Reference of the model that embeds objects and texts; empty if there is none."""
-        ...
 
     async def embed(self, tenant: str, event: Event, model: str, /) -> EmbeddingOutcome | None:
         """Embed the object of an event; None if its picture cannot be read.
@@ -57,7 +55,6 @@ class EventEmbedder(Protocol):
         Raises:
             EventsUnavailable: the model does not work.
         """
-        ...
 
 
 @dataclass(slots=True)

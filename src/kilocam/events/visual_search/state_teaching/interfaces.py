@@ -25,16 +25,12 @@ class BoxModel(Protocol):
 
     def state_model(self) -> str:
         """Its reference; empty if it is not installed."""
-        ...
 
     async def view_box(self, key: CameraKey, at_us: int, box: Box) -> BoxPicture | None:
         """Embed a box at a moment; None without footage."""
-        ...
 
     async def embed_jpeg(self, model: str, jpeg: bytes) -> Sequence[float]:
         """Embed a stored picture of a box."""
-        ...
 
     async def encode(self, model: str, text: str) -> Sequence[float]:
         """Embed a text."""
-        ...

@@ -20,11 +20,9 @@ class IndexedFiles(Protocol[_File]):
 
     def between(self, keys: Sequence[CameraKey], from_us: int, to_us: int) -> Sequence[_File]:
         """The files that may have records of these streams in a range, oldest first."""
-        ...
 
     def entries(self, file: _File, key: CameraKey) -> Sequence[IndexEntry] | None:
         """The entries of a stream; None if the index is damaged."""
-        ...
 
 
 def affected_range(erasure: Erasure) -> tuple[int, int]:

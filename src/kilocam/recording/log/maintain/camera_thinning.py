@@ -46,27 +46,22 @@ class FrameCutter(Protocol):
 
     def key_frame(self, track: Track, payloads: Iterable[bytes], timestamp: int) -> bytes:
         """The packets of the key frame with which `payloads` begin; empty if it is not intact."""
-        ...
 
     def whole_frames(self, track: Track, payload: bytes) -> bytes:
         """The payload without a frame at its end that continues in the next payload."""
-        ...
 
     def packet_times(
         self, track: Track, payload: bytes, timestamp: int
     ) -> list[tuple[int, int, int]]:
         """Start and end of each video packet, and the ticks from `timestamp` to its picture."""
-        ...
 
     def sound_times(
         self, sound: Track, video: Track, payload: bytes, timestamp: int
     ) -> list[tuple[int, int]]:
         """Start of each sound packet whose time is known, and microseconds since `timestamp`."""
-        ...
 
     def empty_packet(self, packet: bytes) -> bytes:
         """What takes the place of a packet, so that readers see no loss."""
-        ...
 
 
 class CameraRecords:

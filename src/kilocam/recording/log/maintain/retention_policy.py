@@ -92,7 +92,6 @@ class EventTimeSource(Protocol):
 
         It blocks, has a deadline, and does not raise if the database is away.
         """
-        ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

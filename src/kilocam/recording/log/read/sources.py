@@ -48,16 +48,12 @@ class RecordSource(Protocol):
 
         With `outline`, one entry may stand for pieces without a hole; it is never read.
         """
-        ...
 
     def read(self, file: CameraEntries, entries: Sequence[IndexEntry]) -> list[bytes | None]:
         """The records as they are stored, one for each entry; None for one that is not there."""
-        ...
 
     def extent(self, key: CameraKey) -> Span | None:
         """First and last stored moment of a camera; None if the source has nothing of it."""
-        ...
 
     def keys(self) -> Sequence[CameraKey]:
         """Cameras with stored footage."""
-        ...
