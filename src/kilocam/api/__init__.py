@@ -6,8 +6,7 @@ Start reading at: `catalogue.py`, then `app.py` and `endpoints/`.
 """
 
 from kilocam.api.app import ApiServices, make_app
-from kilocam.api.catalogue import Catalogue, Endpoint
+from kilocam.api.catalogue import Catalogue
 from kilocam.api.routes.probes import HealthSources
-from kilocam.fleet.access import BinaryAnswer
 
-__all__ = ["ApiServices", "BinaryAnswer", "Catalogue", "Endpoint", "HealthSources", "make_app"]
+__all__ = ["ApiServices", "Catalogue", "HealthSources", "make_app"]
