@@ -17,7 +17,7 @@ from kilocam.core.types.plates import (
     KnownPlates,
     plate_key,
 )
-from kilocam.events import Event, stored_labels
+from kilocam.events import TEXT_AND_AUDIO_CLASSES, AttributeFilter, Event, stored_labels
 from kilocam.events.kinds.event_attributes import (
     DELIVERED,
     FACE_KNOWN,
@@ -27,9 +27,7 @@ from kilocam.events.kinds.event_attributes import (
     TAKEN,
 )
 from kilocam.events.kinds.sounds import SOUNDS, expand_sounds
-from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES
 from kilocam.events.search.vocabulary import COLOURS
-from kilocam.events.types import AttributeFilter
 from kilocam.events.visual_search.picture_checks.questions import MAX_DESCRIPTION_LENGTH
 from kilocam.fleet import DisplayName, InvalidField, OptionalName, Tags
 from kilocam.fleet.names.known_names import KnownNames, name_key

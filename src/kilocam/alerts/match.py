@@ -10,9 +10,8 @@ from typing import Generic, TypeVar
 from kilocam.alerts.condition import Condition
 from kilocam.core import Span
 from kilocam.core.database import Transaction
-from kilocam.events import Event, stored_labels
+from kilocam.events import AttributeFilter, Event, stored_labels
 from kilocam.events.plates.disclosure import LoadPlates
-from kilocam.events.types import AttributeFilter
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)

@@ -19,17 +19,7 @@ from typing import TYPE_CHECKING, Any, BinaryIO
 from kilocam.analysis.errors import AnalysisError, FootageAwayError, FootageError, format_error
 from kilocam.analysis.hardware_decoders import has_video_device
 from kilocam.analysis.models.manifest import DETECTOR_MODEL, load_model
-from kilocam.analysis.workers.ipc import (
-    Answer,
-    BatchDone,
-    FootageUnreadable,
-    Outcome,
-    TaskDone,
-    WorkerFailed,
-    WorkerReady,
-    encode,
-    read_tasks,
-)
+from kilocam.analysis.workers import ipc
 from kilocam.core.machine.heap import keep_freed_memory
 from kilocam.core.types.accelerators import GRAPHICS_ACCELERATORS, Accelerator, split_accelerator
 
@@ -50,7 +40,7 @@ _STATM = "/proc/self/statm"
 
 
 def serve_tasks(
-    prepare: Callable[[], Callable[[Any], Outcome]],
+    prepare: Callable[[], Callable[[Any], ipc.Outcome]],
     tasks: BinaryIO,
     answers: BinaryIO,
     first_step: Callable[[list[Any]], Sequence[object]] = lambda batch: batch,
@@ -68,7 +58,7 @@ def serve_tasks(
 
     def answer(message: object) -> None:
         try:
-            answers.write(encode(message))
+            answers.write(ipc.encode(message))
             answers.flush()
         except BrokenPipeError:
             os._exit(0)  # the parent has exited; there is nothing to clean up
@@ -76,25 +66,25 @@ def serve_tasks(
     try:
         do = prepare()
     except AnalysisError as error:
-        answer(WorkerFailed(text=str(error)))
+        answer(ipc.WorkerFailed(text=str(error)))
         return
     gc.collect()
     gc.freeze()  # models and libraries stay until the worker exits
-    answer(WorkerReady())
-    while (batch := read_tasks(tasks)) is not None:
+    answer(ipc.WorkerReady())
+    while (batch := ipc.read_tasks(tasks)) is not None:
         try:
             done = [_do_task(do, task) for task in first_step(batch)]
-            answer(BatchDone(answers=done, rss_bytes=rss_bytes()))
+            answer(ipc.BatchDone(answers=done, rss_bytes=rss_bytes()))
         except Exception as error:
-            answer(WorkerFailed(text=format_error(error)))  # else the parent sees only a crash
+            answer(ipc.WorkerFailed(text=format_error(error)))  # else the parent sees only a crash
             raise
 
 
-def _do_task(do: Callable[[object], object], task: object) -> Answer:
+def _do_task(do: Callable[[object], object], task: object) -> ipc.Answer:
     try:
-        return TaskDone(outcome=do(task))
+        return ipc.TaskDone(outcome=do(task))
     except FootageError as error:
-        return FootageUnreadable(text=str(error), is_away=isinstance(error, FootageAwayError))
+        return ipc.FootageUnreadable(text=str(error), is_away=isinstance(error, FootageAwayError))
 
 
 def prepare_process(

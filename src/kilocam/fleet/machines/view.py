@@ -2,19 +2,8 @@
 
 from dataclasses import dataclass, field
 
+from kilocam.fleet.machines import records
 from kilocam.fleet.machines.lease_timer import LeaseTimer
-from kilocam.fleet.machines.records import (
-    CAMERA_LISTS,
-    PROTOCOL,
-    CameraList,
-    Declaration,
-    ListedCamera,
-    MachineOrder,
-    MachineReport,
-    NameClaim,
-    PlacementPlan,
-    RecordedCameras,
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,14 +18,14 @@ class LeaseStamp:
 class MachinesView:
     """The values of the bucket by machine; `MachineRegistry` keeps them current."""
 
-    reports: dict[str, MachineReport] = field(default_factory=dict)
+    reports: dict[str, records.MachineReport] = field(default_factory=dict)
     stamps: dict[str, LeaseStamp] = field(default_factory=dict)
-    claims: dict[str, NameClaim] = field(default_factory=dict)
-    recorded: dict[str, RecordedCameras] = field(default_factory=dict)
-    declarations: dict[str, Declaration] = field(default_factory=dict)
-    orders: dict[str, MachineOrder] = field(default_factory=dict)
-    camera_lists: dict[str, CameraList] = field(default_factory=dict)
-    plan: PlacementPlan | None = None
+    claims: dict[str, records.NameClaim] = field(default_factory=dict)
+    recorded: dict[str, records.RecordedCameras] = field(default_factory=dict)
+    declarations: dict[str, records.Declaration] = field(default_factory=dict)
+    orders: dict[str, records.MachineOrder] = field(default_factory=dict)
+    camera_lists: dict[str, records.CameraList] = field(default_factory=dict)
+    plan: records.PlacementPlan | None = None
     plan_revision: int = 0
     timer: LeaseTimer = field(default_factory=LeaseTimer)
     is_synced: bool = False
@@ -46,9 +35,9 @@ class MachinesView:
     @property
     def has_all_cameras(self) -> bool:
         """Whether the list of cameras is complete."""
-        return len(self.camera_lists) >= CAMERA_LISTS
+        return len(self.camera_lists) >= records.CAMERA_LISTS
 
-    def cameras(self) -> dict[str, ListedCamera]:
+    def cameras(self) -> dict[str, records.ListedCamera]:
         """All cameras of the installation."""
         lists = self.camera_lists.values()
         return {key: camera for each in lists for key, camera in each.cameras.items()}
@@ -60,14 +49,14 @@ class MachinesView:
             return True
         return self.plan is not None and self.plan.away.get(name) == self.stamps[name].revision
 
-    def running(self) -> dict[str, MachineReport]:
+    def running(self) -> dict[str, records.MachineReport]:
         """The machines that are not away."""
         return {name: each for name, each in self.reports.items() if not self.is_away(name)}
 
     def fits(self, name: str, keys: str) -> bool:
         """Whether a machine can work with this one, which has these keys."""
         report = self.reports.get(name)
-        return report is not None and (report.keys, report.protocol) == (keys, PROTOCOL)
+        return report is not None and (report.keys, report.protocol) == (keys, records.PROTOCOL)
 
     def order(self, name: str) -> str:
         """`drain`, `remove` or nothing."""
@@ -86,8 +75,8 @@ class MachinesView:
             return []
         return sorted(name for name, each in self.running().items() if each.keys == self.plan.keys)
 
-    def rival(self, name: str) -> NameClaim | None:
+    def rival(self, name: str) -> records.NameClaim | None:
         """A second running machine that wants this name."""
         claim = self.claims.get(name)
-        is_live = claim is not None and f"{NameClaim.KIND}.{name}" not in self.timer.ended
+        is_live = claim is not None and f"{records.NameClaim.KIND}.{name}" not in self.timer.ended
         return claim if claim and is_live and claim.is_refused else None

@@ -8,10 +8,9 @@ from uuid import UUID
 from pydantic import Field
 
 from kilocam.core.types.plates import KnownPlates
-from kilocam.events import ChangeCursor, Event, EventFilter, EventQueries
+from kilocam.events import ChangeCursor, Event, EventFilter, EventQueries, ResultPage
 from kilocam.events.plates.search import PlateSearch
 from kilocam.events.search.event_queries import MAX_PAGE_SIZE
-from kilocam.events.types import ResultPage
 from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
 from kilocam.fleet.access import Caller, Problem
 from kilocam.sites.calls.region_calls import CENTRAL, PLATES_OFF, Regions

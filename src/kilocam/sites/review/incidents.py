@@ -7,11 +7,10 @@ from functools import partial
 from uuid import UUID, uuid4
 
 from kilocam.core.names import NamedCamera
-from kilocam.events import Event
+from kilocam.events import Event, ResultPage
 from kilocam.events.reports.review.neighbours import find_neighbours
 from kilocam.events.reports.review.service import ReviewService
 from kilocam.events.reports.review.types import IncidentCard, Position
-from kilocam.events.types import ResultPage
 from kilocam.events.visibility.camera_lookup import (
     CameraLookup,
     permitted_cameras,

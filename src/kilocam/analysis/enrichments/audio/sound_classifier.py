@@ -7,6 +7,7 @@ patches that are half a second apart. Even a short sound lies in both, but a mis
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cache
 
+from kilocam.analysis.enrichments.audio import spectrogram
 from kilocam.analysis.enrichments.audio.loudness import SAMPLE_RATE, Waveform
 from kilocam.analysis.enrichments.audio.sound_rules import (
     BANG,
@@ -20,20 +21,6 @@ from kilocam.analysis.enrichments.audio.sound_rules import (
     SWEEPING_ALARM,
     ClassScores,
 )
-from kilocam.analysis.enrichments.audio.spectrogram import (
-    BANDS,
-    FRAME,
-    STEP,
-    Spectra,
-    compute_spectra,
-    ends_with_quick_sweeps,
-    ends_with_three_beeps,
-    extend_bandwidth,
-    is_bright,
-    is_impact,
-    is_narrow_band,
-    log_mel,
-)
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.models.manifest import FORMER_SOUND_MODEL, Model
 from kilocam.analysis.models.onnx_session import OnnxSession
@@ -42,9 +29,9 @@ from kilocam.events.kinds.sounds import INCLUDED_SOUNDS
 HOP_SAMPLES = SAMPLE_RATE // 2
 CONTEXT_SAMPLES = 5 * SAMPLE_RATE
 """So much audio is needed before the end of a moment."""
-_PATCH, _HOP = 96, HOP_SAMPLES // STEP
+_PATCH, _HOP = 96, HOP_SAMPLES // spectrogram.STEP
 """In spectra."""
-_INPUT = (1, 1, _PATCH, BANDS)
+_INPUT = (1, 1, _PATCH, spectrogram.BANDS)
 _RHYTHM_SCORE = 0.9
 _FORMER_THRESHOLD = 0.5
 
@@ -69,16 +56,16 @@ class SoundClassifier:
 
     def classify(self, pcm: Waveform, ends: Sequence[int]) -> Iterator[dict[str, float]]:
         """Yield the sounds, with their scores, of the moments that end at these samples."""
-        spectra = compute_spectra(pcm)
+        spectra = spectrogram.compute_spectra(pcm)
 
         @cache
         def score_patch(end: int, is_extended: bool) -> ClassScores:
             patch = spectra[end - _PATCH : end]
-            mel = log_mel(extend_bandwidth(patch) if is_extended else patch)
+            mel = spectrogram.log_mel(spectrogram.extend_bandwidth(patch) if is_extended else patch)
             return self._network.run(mel.reshape(_INPUT))[0].reshape(-1)
 
         for end in ends:
-            count = (end - FRAME) // STEP + 1
+            count = (end - spectrogram.FRAME) // spectrogram.STEP + 1
             if self._former_names:
                 yield _name_former_sounds(score_patch(count, is_extended=False), self._former_names)
             else:
@@ -92,7 +79,7 @@ def _name_former_sounds(scores: ClassScores, names: Mapping[int, str]) -> dict[s
 
 
 def _name_sounds(
-    spectra: Spectra, score_patch: Callable[[int, bool], ClassScores]
+    spectra: spectrogram.Spectra, score_patch: Callable[[int, bool], ClassScores]
 ) -> dict[str, float]:
     """The sounds at the end of `spectra`."""
 
@@ -101,19 +88,19 @@ def _name_sounds(
         return (score_patch(end - _HOP, is_extended) + score_patch(end, is_extended)) / 2
 
     recent = spectra[-_PATCH - 2 * _HOP :]
-    is_narrow = is_narrow_band(recent)
+    is_narrow = spectrogram.is_narrow_band(recent)
     scores = mean_scores(is_extended=False)
     found = {name: rule.score(scores, is_narrow=is_narrow) for name, rule in SOUND_RULES.items()}
-    if not is_impact(recent):
+    if not spectrogram.is_impact(recent):
         found[BANG] = 0.0
-    elif is_bright(recent) and not GLASS_RIVALS.score(scores, is_narrow=is_narrow):
+    elif spectrogram.is_bright(recent) and not GLASS_RIVALS.score(scores, is_narrow=is_narrow):
         if is_narrow:  # the model knows glass by tones that such a microphone lacks
             scores = (scores + mean_scores(is_extended=True)) / 2
         found[GLASS] = SUDDEN_GLASS.score(scores, is_narrow=is_narrow)
     alarm_score = SWEEPING_ALARM.score(scores, is_narrow=is_narrow)
-    if alarm_score > found[CAR_ALARM] and ends_with_quick_sweeps(spectra):
+    if alarm_score > found[CAR_ALARM] and spectrogram.ends_with_quick_sweeps(spectra):
         found[CAR_ALARM] = alarm_score
-    if ends_with_three_beeps(spectra):
+    if spectrogram.ends_with_three_beeps(spectra):
         found[SMOKE_ALARM] = _RHYTHM_SCORE
     for name in GENERAL_SOUNDS:
         if any(found[each] for each in INCLUDED_SOUNDS[name]):

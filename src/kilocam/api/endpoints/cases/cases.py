@@ -4,18 +4,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.api.endpoints.cases.case_schemas import (
-    AddNote,
-    CaseList,
-    CaseOut,
-    ExportCase,
-    NewShareLinkOut,
-    OneCase,
-    OneKeptClip,
-    OneShareLink,
-    ShareCase,
-    case_out,
-)
+from kilocam.api.endpoints.cases import case_schemas as schemas
 from kilocam.api.endpoints.footage.exports import download_headers, stored_answer
 from kilocam.core import format_time
 from kilocam.core.operations import NewOperation
@@ -59,7 +48,7 @@ class CaseEndpoints(EndpointSet):
         status=201,
         begin=lambda self: self.keeping.long.starter(self.keeping.prepare),
     )
-    async def keep(self, caller: Caller, given: KeepFootage) -> CaseOut:
+    async def keep(self, caller: Caller, given: KeepFootage) -> schemas.CaseOut:
         """Copy the footage of all cameras, or of none."""
         prepare = partial(self.keeping.prepare, site_wait_us=_SITE_WAIT_US)
         record = await self.keeping.long.run(caller, given, prepare)
@@ -75,9 +64,9 @@ class CaseEndpoints(EndpointSet):
         runs="case_list",
         tool=True,
     )
-    async def list(self, caller: Caller, _given: Nothing) -> CaseList:
+    async def list(self, caller: Caller, _given: Nothing) -> schemas.CaseList:
         """The cases that the caller may see."""
-        return CaseList(
+        return schemas.CaseList(
             items=[await self._out(e) for e in await self.cases.list_permitted(caller)],
             fingerprints=self.exporter.list_fingerprints(caller.tenant),
         )
@@ -92,9 +81,9 @@ class CaseEndpoints(EndpointSet):
         runs="case",
         status=204,
     )
-    async def remove(self, caller: Caller, given: OneCase) -> CaseOut:
+    async def remove(self, caller: Caller, given: schemas.OneCase) -> schemas.CaseOut:
         """Delete a case; the result is for the audit log."""
-        return case_out(await self.cases.remove(caller, given.id))
+        return schemas.case_out(await self.cases.remove(caller, given.id))
 
     @endpoint(
         name="add_case_note",
@@ -106,7 +95,7 @@ class CaseEndpoints(EndpointSet):
         runs="case",
         status=201,
     )
-    async def add_note(self, caller: Caller, given: AddNote) -> CaseOut:
+    async def add_note(self, caller: Caller, given: schemas.AddNote) -> schemas.CaseOut:
         """Add a note."""
         note = CaseNote(text=given.text, author=name_author(caller))
         return await self._out(
@@ -123,7 +112,7 @@ class CaseEndpoints(EndpointSet):
         runs="case",
         media_type="video/mp4",
     )
-    async def clip(self, caller: Caller, given: OneKeptClip) -> BinaryAnswer:
+    async def clip(self, caller: Caller, given: schemas.OneKeptClip) -> BinaryAnswer:
         """One file."""
         return clip_answer(
             self.cases.files, caller.tenant, await self.cases.get(caller, given.id), given.clip
@@ -139,7 +128,7 @@ class CaseEndpoints(EndpointSet):
         runs="case",
         media_type="image/jpeg",
     )
-    async def picture(self, caller: Caller, given: OneKeptClip) -> BinaryAnswer:
+    async def picture(self, caller: Caller, given: schemas.OneKeptClip) -> BinaryAnswer:
         """A picture from a clip's file."""
         case = await self.cases.get(caller, given.id)
         jpeg = await self.exporter.pictures.take(caller.tenant, case, _find_clip(case, given.clip))
@@ -148,7 +137,7 @@ class CaseEndpoints(EndpointSet):
         headers = download_headers("inline", f"{given.clip}.jpg")
         return BinaryAnswer(content_type="image/jpeg", body=jpeg, headers=headers, name=case.name)
 
-    async def _prepare_export(self, caller: Caller, given: ExportCase) -> NewOperation:
+    async def _prepare_export(self, caller: Caller, given: schemas.ExportCase) -> NewOperation:
         case = await self.cases.get(caller, given.id)
         cameras = sorted({clip.camera for clip in case.clips})
         return NewOperation(EXPORT, title=case.name, cameras=cameras, role=Role.OPERATOR)
@@ -164,13 +153,13 @@ class CaseEndpoints(EndpointSet):
         gives=BinaryAnswer,
         media_type="application/zip",
         begin=lambda self: self.exports.starter(
-            "case", ExportCase, self.export, self._prepare_export
+            "case", schemas.ExportCase, self.export, self._prepare_export
         ),
     )
-    async def export(self, caller: Caller, given: ExportCase) -> ExportAnswer:
+    async def export(self, caller: Caller, given: schemas.ExportCase) -> ExportAnswer:
         """All files."""
         case = await self.cases.get(caller, given.id)
-        description = case_out(case).model_dump_json(exclude={"links"}, indent=2)
+        description = schemas.case_out(case).model_dump_json(exclude={"links"}, indent=2)
         handover = Handover(
             tenant=caller.tenant,
             case=case,
@@ -192,13 +181,13 @@ class CaseEndpoints(EndpointSet):
         status=201,
         subject=lambda link: link.case_name,
     )
-    async def share(self, caller: Caller, given: ShareCase) -> NewShareLinkOut:
+    async def share(self, caller: Caller, given: schemas.ShareCase) -> schemas.NewShareLinkOut:
         """A link with the secret in its fragment, which reaches no log of a server."""
         shared = await self.cases.get(caller, given.id)
         link, secret = await self.cases.add_link(
             caller, shared, name=given.name, expires_in=given.expires_in, password=given.password
         )
-        return NewShareLinkOut(
+        return schemas.NewShareLinkOut(
             id=link.id,
             case_name=shared.name,
             link=f"/#/shared/{caller.tenant}.{given.id}.{secret}",
@@ -214,13 +203,13 @@ class CaseEndpoints(EndpointSet):
         reach=Reach.PERMITTED,
         runs="case",
     )
-    async def revoke_link(self, caller: Caller, given: OneShareLink) -> CaseOut:
+    async def revoke_link(self, caller: Caller, given: schemas.OneShareLink) -> schemas.CaseOut:
         """Remove a link."""
         return await self._out(await self.cases.revoke_link(caller, given.id, given.link))
 
-    async def _out(self, case: Case) -> CaseOut:
+    async def _out(self, case: Case) -> schemas.CaseOut:
         suspended = [e.id for e in case.links if not await self.cases.may_share(case, e)]
-        return case_out(case, suspended)
+        return schemas.case_out(case, suspended)
 
 
 def _find_clip(case: Case, clip_id: str) -> KeptClip:

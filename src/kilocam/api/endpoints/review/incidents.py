@@ -6,30 +6,12 @@ from zoneinfo import ZoneInfo
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.events.events import EventList, event_filter, split_names
-from kilocam.api.endpoints.review.schemas import (
-    BlindTimeOut,
-    ClassTallyOut,
-    CountIncidents,
-    IncidentCardOut,
-    IncidentCount,
-    IncidentDays,
-    IncidentFilter,
-    IncidentList,
-    IncidentStories,
-    IncidentView,
-    ListIncidentEvents,
-    ListIncidents,
-    MarkSeen,
-    QuietTimeOut,
-    ReviewNotes,
-    SeenMark,
-    UndoMark,
-)
+from kilocam.api.endpoints.review import schemas
 from kilocam.api.endpoints.review.seen_events import name_actor
 from kilocam.core import format_time, now_us
 from kilocam.core.languages import current_language, use_language
 from kilocam.core.types.api_model import Nothing
-from kilocam.events import CYCLIST
+from kilocam.events import CYCLIST, stored_labels
 from kilocam.events.public_event import event_out
 from kilocam.events.reports.digest.anomalies import describe_anomaly
 from kilocam.events.reports.review.notes import BlindTime
@@ -37,7 +19,6 @@ from kilocam.events.reports.review.types import LEFT_OUT, IncidentCard
 from kilocam.events.reports.story.facts import StoryFacts
 from kilocam.events.reports.story.public_story import story_out
 from kilocam.events.reports.story.sentences import tell_story
-from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access import Caller, Reach
@@ -67,11 +48,11 @@ class IncidentEndpoints(EndpointSet):
         reach=Reach.PERMITTED,
         takes_region=True,
     )
-    async def page(self, caller: Caller, given: ListIncidents) -> IncidentList:
+    async def page(self, caller: Caller, given: schemas.ListIncidents) -> schemas.IncidentList:
         """A page of incidents."""
         scope = await self._scope(caller, given)
         page, as_of = await self._incidents.page(caller, scope, given.cursor, given.limit)
-        return IncidentList(
+        return schemas.IncidentList(
             items=[
                 await self._card_out(caller, scope, each, given.language) for each in page.items
             ],
@@ -89,12 +70,12 @@ class IncidentEndpoints(EndpointSet):
         reach=Reach.PERMITTED,
         takes_region=True,
     )
-    async def count(self, caller: Caller, given: CountIncidents) -> IncidentCount:
+    async def count(self, caller: Caller, given: schemas.CountIncidents) -> schemas.IncidentCount:
         """The number of incidents. All of a region are new if it was silent at `since`."""
         count, more = await self._incidents.count(
             caller, await self._scope(caller, given), given.since
         )
-        return IncidentCount(count=count, more=more)
+        return schemas.IncidentCount(count=count, more=more)
 
     @endpoint(
         name="list_incident_days",
@@ -105,11 +86,11 @@ class IncidentEndpoints(EndpointSet):
         reach=Reach.PERMITTED,
         takes_region=True,
     )
-    async def days(self, caller: Caller, given: IncidentView) -> IncidentDays:
+    async def days(self, caller: Caller, given: schemas.IncidentView) -> schemas.IncidentDays:
         """The days with incidents."""
         scope = await self._scope(caller, given)
         days = await self._incidents.calls.days.ask(caller, scope.of, scope.cameras)
-        return IncidentDays(days=sorted(map(str, days)))
+        return schemas.IncidentDays(days=sorted(map(str, days)))
 
     @endpoint(
         name="list_incident_events",
@@ -119,7 +100,7 @@ class IncidentEndpoints(EndpointSet):
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
     )
-    async def events(self, caller: Caller, given: ListIncidentEvents) -> EventList:
+    async def events(self, caller: Caller, given: schemas.ListIncidentEvents) -> EventList:
         """A page of an incident's events, which are all in one region."""
         scope, first = await self._scope(caller, given), int(given.cursor or 0)
         page = range(first, first + given.limit)
@@ -135,14 +116,14 @@ class IncidentEndpoints(EndpointSet):
         reach=Reach.PERMITTED,
         takes_region=True,
     )
-    async def notes(self, caller: Caller, given: IncidentStories) -> ReviewNotes:
+    async def notes(self, caller: Caller, given: schemas.IncidentStories) -> schemas.ReviewNotes:
         """Unusual incidents, and times without analysis."""
         if given.days > _MAX_NOTE_DAYS:
             raise InvalidField("days", f"ask for at most {_MAX_NOTE_DAYS} days at once")
         scope = await self._scope(caller, given)
         notes = await self._incidents.notes(caller, scope)
         unusual, quieter = await self._unusual_out(caller, notes.unusual, scope, given.language)
-        return ReviewNotes(
+        return schemas.ReviewNotes(
             unusual=unusual,
             quieter=quieter,
             missing=_blind_times_out(notes.missing)[:_MAX_MISSING],
@@ -160,12 +141,12 @@ class IncidentEndpoints(EndpointSet):
         takes_region=True,
         repeats=True,
     )
-    async def mark(self, caller: Caller, given: MarkSeen) -> SeenMark:
+    async def mark(self, caller: Caller, given: schemas.MarkSeen) -> schemas.SeenMark:
         """Mark some incidents, or all of the regions that answer."""
         if given.incidents is None and not given.seen:
             raise InvalidField("incidents", "name the incidents to mark as unseen")
         scope = await self._scope(caller, given)
-        return SeenMark(
+        return schemas.SeenMark(
             id=await self._incidents.mark(caller, scope, given.incidents, seen=given.seen)
         )
 
@@ -178,7 +159,7 @@ class IncidentEndpoints(EndpointSet):
         reach=Reach.PERMITTED,
         status=204,
     )
-    async def undo(self, caller: Caller, given: UndoMark) -> Nothing:
+    async def undo(self, caller: Caller, given: schemas.UndoMark) -> Nothing:
         """Take back a mark."""
         await self._incidents.calls.undo.gather(caller, given.id)
         refuse_if_silent(caller, "the mark is taken back only elsewhere")
@@ -186,19 +167,19 @@ class IncidentEndpoints(EndpointSet):
 
     async def _unusual_out(
         self, caller: Caller, found: Sequence[UnusualIncident], scope: IncidentScope, language: str
-    ) -> tuple[list[IncidentCardOut], list[QuietTimeOut]]:
-        cards: dict[str, IncidentCardOut] = {}
+    ) -> tuple[list[schemas.IncidentCardOut], list[schemas.QuietTimeOut]]:
+        cards: dict[str, schemas.IncidentCardOut] = {}
         quieter = []
         for each in sorted(found, key=lambda e: (-e.day_us, e.anomaly.ordinary)):
             reason = describe_anomaly(each.anomaly, scope.names.get(each.anomaly.series.camera, ""))
             if each.card is None:
-                quieter.append(QuietTimeOut(start=format_time(each.day_us), what=reason))
+                quieter.append(schemas.QuietTimeOut(start=format_time(each.day_us), what=reason))
             else:
                 shown = await self._card_out(caller, scope, each.card, language, reason)
                 cards.setdefault(shown.id, shown)
         return list(cards.values()), quieter
 
-    async def _scope(self, caller: Caller, given: IncidentFilter) -> IncidentScope:
+    async def _scope(self, caller: Caller, given: schemas.IncidentFilter) -> IncidentScope:
         wanted = await event_filter(self._cameras, caller, given)
         if refused := {CYCLIST, *LEFT_OUT}.intersection(wanted.labels):
             raise InvalidField("class", f"{min(refused)!r} makes no incidents: use the search")
@@ -210,7 +191,7 @@ class IncidentEndpoints(EndpointSet):
             labels=frozenset(stored_labels(wanted.labels)),
             zones=frozenset(split_names(given.zone)),
             neighbours=(),
-            only_unseen=isinstance(given, IncidentView) and given.unseen,
+            only_unseen=isinstance(given, schemas.IncidentView) and given.unseen,
         )
         return await self._incidents.scope(caller, asked, wanted.cameras, given.group, given.as_of)
 
@@ -221,18 +202,20 @@ class IncidentEndpoints(EndpointSet):
         card: IncidentCard,
         language: str,
         unusual: str = "",
-    ) -> IncidentCardOut:
+    ) -> schemas.IncidentCardOut:
         card = await redact_card(self._cameras, caller, card)
         facts = card.story or StoryFacts(events=card.pictures)
         with use_language(language or current_language()):
             story = tell_story(facts, now_us(), lambda id_: scope.names.get(id_) or id_)
-        return IncidentCardOut(
+        return schemas.IncidentCardOut(
             id="~".join(f"{e.camera}.{e.start_us}.{e.last_us - e.start_us}" for e in card.parts),
             start=format_time(card.parts[0].start_us),
             end=format_time(max(each.end_us for each in card.parts)),
             cameras=list(dict.fromkeys(each.camera for each in card.parts)),
             classes=[
-                ClassTallyOut(label=each.label, events=each.event_count, at_once=each.at_once)
+                schemas.ClassTallyOut(
+                    label=each.label, events=each.event_count, at_once=each.at_once
+                )
                 for each in card.classes
             ],
             zones=list(card.zones),
@@ -245,7 +228,7 @@ class IncidentEndpoints(EndpointSet):
         )
 
 
-def _days(given: IncidentFilter, zone: tzinfo) -> list[date]:
+def _days(given: schemas.IncidentFilter, zone: tzinfo) -> list[date]:
     today = datetime.fromtimestamp(now_us() / 1e6, zone).date()
     last = given.day or today
     if not _FIRST_DAY <= last <= today + _MAX_AHEAD:
@@ -253,10 +236,10 @@ def _days(given: IncidentFilter, zone: tzinfo) -> list[date]:
     return [last - timedelta(days=back) for back in range(given.days)]
 
 
-def _blind_times_out(times: Iterable[BlindTime]) -> list[BlindTimeOut]:
+def _blind_times_out(times: Iterable[BlindTime]) -> list[schemas.BlindTimeOut]:
     """In the form of the API, the longest first."""
     return [
-        BlindTimeOut(
+        schemas.BlindTimeOut(
             camera=each.camera,
             start=format_time(each.from_us),
             end=format_time(each.to_us),

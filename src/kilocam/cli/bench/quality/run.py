@@ -5,9 +5,8 @@ from dataclasses import replace
 from pathlib import Path
 
 import kilocam
-from kilocam.analysis import DETECTOR_MODEL, FLOAT_DETECTOR_MODEL, Model, load_model
+from kilocam.analysis import DETECTOR_MODEL, FLOAT_DETECTOR_MODEL, OCR_MODEL, Model, load_model
 from kilocam.analysis.detection.plugins import make_detector
-from kilocam.analysis.models.manifest import OCR_MODEL
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.cli.bench.quality.activity_accuracy import activity_section
 from kilocam.cli.bench.quality.detector_accuracy import (
