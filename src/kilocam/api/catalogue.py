@@ -108,7 +108,7 @@ class _Terms:
 
     name: str
     summary: str
-    method: str
+    method: str = "GET"
     path: str
     needs: Role
     reach: Reach = Reach.TENANT

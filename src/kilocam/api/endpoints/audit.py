@@ -78,7 +78,6 @@ class AuditEndpoints(EndpointSet):
     @endpoint(
         name="list_audit_entries",
         summary="List views, exports and changes, with authors.",
-        method="GET",
         path="/v1/audit",
         needs=Role.ADMIN,
     )
@@ -93,7 +92,6 @@ class AuditEndpoints(EndpointSet):
     @endpoint(
         name="export_audit_entries",
         summary="Get the audit log as a CSV file.",
-        method="GET",
         path="/v1/audit.csv",
         needs=Role.ADMIN,
         media_type="text/csv",

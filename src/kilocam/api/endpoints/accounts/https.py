@@ -49,7 +49,6 @@ class HttpsEndpoints(EndpointSet):
     @endpoint(
         name="get_https",
         summary="Get the address at which phones reach the web UI.",
-        method="GET",
         path="/v1/https",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -94,7 +93,6 @@ class HttpsEndpoints(EndpointSet):
     @endpoint(
         name="get_certificate",
         summary="Get the self-signed certificate for a device.",
-        method="GET",
         path="/v1/https/kilocam.crt",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

@@ -86,7 +86,6 @@ class WallEndpoints(EndpointSet):
     @endpoint(
         name="get_still",
         summary="Get the last key frame of a camera, also of an offline one.",
-        method="GET",
         path="/v1/cameras/{id}/still.jpg",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
@@ -134,7 +133,6 @@ class WallEndpoints(EndpointSet):
     @endpoint(
         name="list_active_cameras",
         summary="List the cameras in which an object moves now.",
-        method="GET",
         path="/v1/active-cameras",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

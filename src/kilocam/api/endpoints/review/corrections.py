@@ -135,7 +135,6 @@ class CorrectionEndpoints(EndpointSet):
     @endpoint(
         name="list_corrections",
         summary="List the corrections of a camera, newest first.",
-        method="GET",
         path=_PATH,
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
@@ -151,7 +150,6 @@ class CorrectionEndpoints(EndpointSet):
     @endpoint(
         name="get_correction_picture",
         summary="Get the picture of a corrected object.",
-        method="GET",
         path=_PATH + "/{event_id}/picture.jpg",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,

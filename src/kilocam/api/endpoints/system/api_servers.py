@@ -92,7 +92,6 @@ class ApiServerEndpoints(EndpointSet):
     @endpoint(
         name="list_api_servers",
         summary="List the running API servers.",
-        method="GET",
         path="/v1/api-servers",
         needs=Role.ADMIN,
         in_system=True,
