@@ -37,19 +37,21 @@ async def tenant_transaction(database: TenantDatabase, tenant: str) -> AsyncIter
 
 async def append_event(
     transaction: Transaction,
-    *,
     tenant: str,
     aggregate: str,
-    version: int,
     kind: str,
     data: Mapping[str, Any],
+    *,
     actor: str,
+    version: int | None = None,
 ) -> FleetEvent:
-    """Append an event as `version` of `aggregate`, and update the projections.
+    """Append an event as `version` of `aggregate`, or as its next one, and update the projections.
 
     Raises:
         FleetConflict: this version exists already.
     """
+    if version is None:
+        version = 1 + await transaction.fetchval(_SQL["last_version"], tenant, aggregate)
     try:
         row = await transaction.fetchrow(
             _SQL["append_event"], tenant, aggregate, version, kind, dict(data), actor

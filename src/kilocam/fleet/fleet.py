@@ -134,13 +134,7 @@ class Fleet:
             if await transaction.fetchval(_SQL["last_version"], SYSTEM, aggregate):
                 raise FleetConflict(f"tenant {tenant!r} exists already")
             event = await append_event(
-                transaction,
-                tenant=SYSTEM,
-                aggregate=aggregate,
-                version=1,
-                kind=TENANT_ADDED,
-                data={"name": name},
-                actor=actor,
+                transaction, SYSTEM, aggregate, TENANT_ADDED, {"name": name}, actor=actor, version=1
             )
         return Tenant(id=tenant, name=name, created_us=event.at_us)
 
@@ -200,13 +194,7 @@ class Fleet:
             if await transaction.fetchrow(_SQL["camera"], tenant, camera.id):
                 raise FleetConflict(f"camera {camera.id!r} exists already in tenant {tenant!r}")
             await append_event(
-                transaction,
-                tenant=tenant,
-                aggregate=aggregate,
-                version=version,
-                kind=CAMERA_ADDED,
-                data=data,
-                actor=actor,
+                transaction, tenant, aggregate, CAMERA_ADDED, data, actor=actor, version=version
             )
             return camera_from_row(await self._row(transaction, tenant, camera.id))
 
@@ -362,14 +350,9 @@ class Fleet:
             wanted = self._camera_rows.restrict(row, wanted, by_tenant=True)
             data = self._camera_rows.event_data(tenant, wanted, declared=False)
         async with tenant_transaction(self._database, tenant) as transaction:
+            kind = CAMERA_CHANGED if row else CAMERA_ADDED
             await append_event(
-                transaction,
-                tenant=tenant,
-                aggregate=aggregate,
-                version=last + 1,
-                kind=CAMERA_CHANGED if row else CAMERA_ADDED,
-                data=data,
-                actor=actor,
+                transaction, tenant, aggregate, kind, data, actor=actor, version=last + 1
             )
             return camera_from_row(await self._row(transaction, tenant, camera))
 
@@ -416,16 +399,9 @@ class Fleet:
     async def _declare_new(
         self, transaction: Transaction, tenant: str, camera: CameraInput, actor: str
     ) -> None:
-        aggregate = f"camera/{camera.id}"
-        version = 1 + await transaction.fetchval(_SQL["last_version"], tenant, aggregate)
+        data = self._camera_rows.event_data(tenant, camera, declared=True)
         await append_event(
-            transaction,
-            tenant=tenant,
-            aggregate=aggregate,
-            version=version,
-            kind=CAMERA_ADDED,
-            data=self._camera_rows.event_data(tenant, camera, declared=True),
-            actor=actor,
+            transaction, tenant, f"camera/{camera.id}", CAMERA_ADDED, data, actor=actor
         )
 
     async def _store(
@@ -454,12 +430,7 @@ async def _append(
     transaction: Transaction, row: Row, kind: str, data: Mapping[str, object], actor: str
 ) -> None:
     """Append the next version of a stored camera."""
+    aggregate, version = f"camera/{row['id']}", row["version"] + 1
     await append_event(
-        transaction,
-        tenant=row["tenant"],
-        aggregate=f"camera/{row['id']}",
-        version=row["version"] + 1,
-        kind=kind,
-        data=data,
-        actor=actor,
+        transaction, row["tenant"], aggregate, kind, data, actor=actor, version=version
     )

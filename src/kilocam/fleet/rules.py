@@ -249,14 +249,9 @@ class CameraRuleStore:
                     f"camera {camera!r} has {MOST_RULES} rules: remove one first"
                 )
             if not any(s.name == name and s.definition == definition for s in stored):
-                await _append(
-                    transaction,
-                    tenant=tenant,
-                    camera=camera,
-                    name=name,
-                    kind=RULE_PUT,
-                    data={"definition": definition},
-                    actor=actor,
+                data = {"definition": definition}
+                await append_event(
+                    transaction, tenant, _aggregate(camera, name), RULE_PUT, data, actor=actor
                 )
             return _find_rule(await _stored_rules(transaction, tenant, camera), camera, name)
 
@@ -280,14 +275,8 @@ class CameraRuleStore:
             await transaction.execute(
                 _SQL["drop_document"], tenant, RuleTitle.KIND, f"{camera}/{name}"
             )
-            await _append(
-                transaction,
-                tenant=tenant,
-                camera=camera,
-                name=name,
-                kind=RULE_REMOVED,
-                data={},
-                actor=actor,
+            await append_event(
+                transaction, tenant, _aggregate(camera, name), RULE_REMOVED, {}, actor=actor
             )
 
     async def set_declared_areas(
@@ -307,14 +296,10 @@ class CameraRuleStore:
             }
             for camera, name in sorted({*stored, *wanted}):
                 if (definition := wanted.get((camera, name))) != stored.get((camera, name)):
-                    await _append(
-                        transaction,
-                        tenant=tenant,
-                        camera=camera,
-                        name=name,
-                        actor=actor,
-                        kind=RULE_PUT if definition else RULE_REMOVED,
-                        data={"definition": definition} if definition else {},
+                    kind = RULE_PUT if definition else RULE_REMOVED
+                    data = {"definition": definition} if definition else {}
+                    await append_event(
+                        transaction, tenant, _aggregate(camera, name), kind, data, actor=actor
                     )
 
     @asynccontextmanager
@@ -381,24 +366,5 @@ def _find_rule(stored: Sequence[StoredRule], camera: str, name: str) -> StoredRu
     return found
 
 
-async def _append(
-    transaction: Transaction,
-    *,
-    tenant: str,
-    camera: str,
-    name: str,
-    kind: str,
-    data: Mapping[str, Any],
-    actor: str,
-) -> None:
-    aggregate = f"rule/{camera}/{name}"
-    version = 1 + await transaction.fetchval(_SQL["last_version"], tenant, aggregate)
-    await append_event(
-        transaction,
-        tenant=tenant,
-        aggregate=aggregate,
-        version=version,
-        kind=kind,
-        data=data,
-        actor=actor,
-    )
+def _aggregate(camera: str, name: str) -> str:
+    return f"rule/{camera}/{name}"

@@ -105,15 +105,10 @@ class TokenStore:
             )
         token_id, secret = given or (secrets.token_hex(5), secrets.token_urlsafe(32))
         data = {"role": role, "name": name, "hash": hash_secret(secret), "expires_us": expires_us}
+        aggregate = f"token/{token_id}"
         async with tenant_transaction(self._database, tenant) as transaction:
             event = await append_event(
-                transaction,
-                tenant=tenant,
-                aggregate=f"token/{token_id}",
-                version=1,
-                kind=TOKEN_CREATED,
-                data=data,
-                actor=actor,
+                transaction, tenant, aggregate, TOKEN_CREATED, data, actor=actor, version=1
             )
         token = Token(
             tenant=tenant,
@@ -157,13 +152,7 @@ class TokenStore:
                 if row["revoked_us"] is not None:
                     raise FleetConflict(f"token {token!r} is revoked already")
                 await append_event(
-                    transaction,
-                    tenant=tenant,
-                    aggregate=f"token/{token}",
-                    version=2,
-                    kind=TOKEN_REVOKED,
-                    data={},
-                    actor=actor,
+                    transaction, tenant, f"token/{token}", TOKEN_REVOKED, {}, actor=actor, version=2
                 )
         finally:  # also if the result of the commit is unknown, or it was revoked before
             self.drop_from_cache(tenant, token)
