@@ -1,11 +1,15 @@
 """Finds the faults of one camera in its recorder's reports: offline, wrong clock, low rates."""
 
 from collections.abc import Collection, Mapping
-from typing import Any, Protocol
+from typing import Any
 
 from kilocam.analysis.health.usual_rate import RateLimits, UsualRate
 from kilocam.core import SECOND_US, CameraKey
-from kilocam.core.types.reported_status import OFFLINE_AFTER_US, offline_reason
+from kilocam.core.types.reported_status import (
+    OFFLINE_AFTER_US,
+    ReportedCameraStatus,
+    offline_reason,
+)
 from kilocam.events.kinds.reported_events import FaultLabel, FaultVerdict
 
 _CLOCK_US = 60 * SECOND_US
@@ -18,21 +22,6 @@ _RATES: dict[FaultLabel, RateLimits] = {
     "low_bit_rate": RateLimits(begins=0.3, ends=0.5, minutes=5),
 }
 _EXPLAIN_LOW_BIT_RATE = frozenset({"frozen", "black", "covered", "out_of_focus", "low_frame_rate"})
-
-
-class RecorderReport(Protocol):
-    """What a recorder says of a camera."""
-
-    @property
-    def state(self) -> str: ...  # noqa: D102
-    @property
-    def since_us(self) -> int: ...  # noqa: D102
-    @property
-    def fps(self) -> float: ...  # noqa: D102
-    @property
-    def bitrate_bps(self) -> int: ...  # noqa: D102
-    @property
-    def clock_offset_s(self) -> float | None: ...  # noqa: D102
 
 
 class ConnectionCheck:
@@ -59,7 +48,7 @@ class ConnectionCheck:
     def observe(
         self,
         now_us: int,
-        report: RecorderReport | None,
+        report: ReportedCameraStatus | None,
         onvif_offset_us: int | None,
         lasting: Collection[str],
     ) -> tuple[FaultVerdict, ...]:
