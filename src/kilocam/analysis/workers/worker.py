@@ -19,7 +19,17 @@ from typing import TYPE_CHECKING, Any, BinaryIO
 from kilocam.analysis.errors import AnalysisError, FootageAwayError, FootageError, format_error
 from kilocam.analysis.hardware_decoders import has_video_device
 from kilocam.analysis.models.manifest import DETECTOR_MODEL, load_model
-from kilocam.analysis.workers import ipc
+from kilocam.analysis.workers.ipc import (
+    Answer,
+    BatchDone,
+    FootageUnreadable,
+    Outcome,
+    TaskDone,
+    WorkerFailed,
+    WorkerReady,
+    encode,
+    read_tasks,
+)
 from kilocam.core.machine.heap import keep_freed_memory
 from kilocam.core.types.accelerators import GRAPHICS_ACCELERATORS, Accelerator, split_accelerator
 
@@ -40,7 +50,7 @@ _STATM = "/proc/self/statm"
 
 
 def serve_tasks(
-    prepare: Callable[[], Callable[[Any], ipc.Outcome]],
+    prepare: Callable[[], Callable[[Any], Outcome]],
     tasks: BinaryIO,
     answers: BinaryIO,
     first_step: Callable[[list[Any]], Sequence[object]] = lambda batch: batch,
@@ -58,7 +68,7 @@ def serve_tasks(
 
     def answer(message: object) -> None:
         try:
-            answers.write(ipc.encode(message))
+            answers.write(encode(message))
             answers.flush()
         except BrokenPipeError:
             os._exit(0)  # the parent has exited; there is nothing to clean up
@@ -66,25 +76,25 @@ def serve_tasks(
     try:
         do = prepare()
     except AnalysisError as error:
-        answer(ipc.WorkerFailed(text=str(error)))
+        answer(WorkerFailed(text=str(error)))
         return
     gc.collect()
     gc.freeze()  # models and libraries stay until the worker exits
-    answer(ipc.WorkerReady())
-    while (batch := ipc.read_tasks(tasks)) is not None:
+    answer(WorkerReady())
+    while (batch := read_tasks(tasks)) is not None:
         try:
             done = [_do_task(do, task) for task in first_step(batch)]
-            answer(ipc.BatchDone(answers=done, rss_bytes=rss_bytes()))
+            answer(BatchDone(answers=done, rss_bytes=rss_bytes()))
         except Exception as error:
-            answer(ipc.WorkerFailed(text=format_error(error)))  # else the parent sees only a crash
+            answer(WorkerFailed(text=format_error(error)))  # else the parent sees only a crash
             raise
 
 
-def _do_task(do: Callable[[object], object], task: object) -> ipc.Answer:
+def _do_task(do: Callable[[object], object], task: object) -> Answer:
     try:
-        return ipc.TaskDone(outcome=do(task))
+        return TaskDone(outcome=do(task))
     except FootageError as error:
-        return ipc.FootageUnreadable(text=str(error), is_away=isinstance(error, FootageAwayError))
+        return FootageUnreadable(text=str(error), is_away=isinstance(error, FootageAwayError))
 
 
 def prepare_process(

@@ -27,9 +27,22 @@ from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
 from kilocam.recording.log import tolerated_ahead_us
-from kilocam.sites import uplink_messages as messages
 from kilocam.sites.link_health import note_clock
 from kilocam.sites.receiving.sharing import SiteCameraStatuses, SiteSharing, SiteTurn
+from kilocam.sites.uplink_messages import (
+    HourIn,
+    ReadSiteEvents,
+    SiteAnswer,
+    SiteCameraIn,
+    SiteEvents,
+    SiteHours,
+    SiteImports,
+    SiteMessage,
+    SiteOrderOut,
+    SiteReport,
+    SiteStates,
+    TaggedSiteEvents,
+)
 
 _log = logging.getLogger(__name__)
 _PART_BYTES = 512 << 10
@@ -40,6 +53,7 @@ class FootageReceiver(Protocol):
 
     def add(self, name: str, at: int, part: bytes, size: int, names: SiteCameraNames, /) -> int:
         """Store a part; return how many bytes have arrived."""
+        ...
 
 
 class SiteReceiver:
@@ -66,7 +80,7 @@ class SiteReceiver:
         self._write_lock = asyncio.Lock()
         """Only one part at a time is written to the disk."""
 
-    async def report(self, caller: Caller, given: messages.SiteReport) -> messages.SiteAnswer:
+    async def report(self, caller: Caller, given: SiteReport) -> SiteAnswer:
         """Store the report, add new cameras, and return the open requests."""
         tenant, site = caller.tenant, _site(caller)
         hides = ascii([(camera.id, camera.hides) for camera in given.cameras])
@@ -121,9 +135,9 @@ class SiteReceiver:
                 problem=order.problem,
             )
         orders = await self._sites.open_requests(tenant, site)
-        return messages.SiteAnswer(
+        return SiteAnswer(
             orders=[
-                messages.SiteOrderOut(
+                SiteOrderOut(
                     id=order.id,
                     camera=order.camera.removeprefix(f"{site}-"),
                     start_us=order.start_us,
@@ -134,9 +148,7 @@ class SiteReceiver:
         )
 
     async def events(
-        self,
-        caller: Caller,
-        given: messages.SiteEvents | messages.TaggedSiteEvents | messages.ReadSiteEvents,
+        self, caller: Caller, given: SiteEvents | TaggedSiteEvents | ReadSiteEvents
     ) -> Nothing:
         """Store events of a site; search, rules and outputs include them."""
         names, is_storable = await self._admit(caller, given)
@@ -154,7 +166,7 @@ class SiteReceiver:
         await self._events.save(caller.tenant, storable)
         return Nothing()
 
-    async def hours(self, caller: Caller, given: messages.SiteHours) -> Nothing:
+    async def hours(self, caller: Caller, given: SiteHours) -> Nothing:
         """Store the numbers of analysed windows."""
         names, is_storable = await self._admit(caller, given)
         await self._events.save_window_counts(
@@ -163,14 +175,14 @@ class SiteReceiver:
         )
         return Nothing()
 
-    async def states(self, caller: Caller, given: messages.SiteStates) -> Nothing:
+    async def states(self, caller: Caller, given: SiteStates) -> Nothing:
         """Replace the last report."""
         await self._sharing.admit(_turn(caller, given))
         report = ReportedStates(id=_site(caller), at_us=now_us(), boxes=given.boxes)
         await self._directory.documents.put(caller.tenant, report)
         return Nothing()
 
-    async def imports(self, caller: Caller, given: messages.SiteImports) -> Nothing:
+    async def imports(self, caller: Caller, given: SiteImports) -> Nothing:
         """Store what is on the days of the ranges. Its age counts from the import."""
         names, is_storable = await self._admit(caller, given)
         ranges = [
@@ -194,12 +206,12 @@ class SiteReceiver:
         )
         return Nothing()
 
-    async def read_events(self, caller: Caller, given: messages.ReadSiteEvents) -> Nothing:
+    async def read_events(self, caller: Caller, given: ReadSiteEvents) -> Nothing:
         """Store them as `imports` or `events` does."""
         return await (self.imports if given.ranges else self.events)(caller, given)
 
     async def _admit(
-        self, caller: Caller, message: messages.SiteMessage
+        self, caller: Caller, message: SiteMessage
     ) -> tuple[SiteCameraNames, Callable[[int], bool]]:
         """The site's cameras, and a test that a time is neither expired nor too far ahead.
 
@@ -236,18 +248,18 @@ def _site(caller: Caller) -> str:
     return caller.principal.name
 
 
-def _turn(caller: Caller, message: messages.SiteMessage) -> SiteTurn:
+def _turn(caller: Caller, message: SiteMessage) -> SiteTurn:
     return SiteTurn(tenant=caller.tenant, site=_site(caller), run=message.run, turn=message.turn)
 
 
-def _reported_status(camera: messages.SiteCameraIn) -> ReportedCameraStatus:
+def _reported_status(camera: SiteCameraIn) -> ReportedCameraStatus:
     figures = ReportedCameraStatus(**camera.model_dump(exclude={"id", "hides"}))
     if figures.reason == IMPORTED_REASON:  # sent as `off`, which servers of all releases know
         return replace(figures, state=IMPORTED_STATE)
     return replace(figures, state="at_site") if figures.state == "recording" else figures
 
 
-def _window_count(names: SiteCameraNames, hour: messages.HourIn) -> HourlyWindowCount:
+def _window_count(names: SiteCameraNames, hour: HourIn) -> HourlyWindowCount:
     return HourlyWindowCount(**dict(hour) | {"camera": names.local_id(hour.camera)})
 
 
