@@ -19,6 +19,7 @@ from kilocam.events.reports.digest.anomalies import (
 )
 from kilocam.events.reports.digest.daily_digest import DigestAnomaly
 from kilocam.events.types import SimilarEvent
+from kilocam.events.visual_search.embeddings.same_object import SameObjects
 from kilocam.events.visual_search.picture_checks.types import (
     ActionCaption,
     PictureModels,
@@ -60,8 +61,9 @@ class House(FakeData):
     async def event(self, id_):
         return next(each for each in self.found if each.id == id_)
 
-    async def similar_events(self, id_, limit):
-        return [SimilarEvent(event=e, likeness=0.8) for e in self.found if e.id != id_][:limit]
+    async def similar_events(self, id_, limit, wanted):
+        found = [SimilarEvent(event=e, likeness=0.8) for e in self.found if e.id != id_]
+        return SameObjects(found=tuple(found[:limit]), likely=0.7)
 
     async def route(self, id_):
         return [each for each in self.found[::-1] if each.label == "person"], 0

@@ -30,7 +30,6 @@ from kilocam.events import (
     HitCount,
     RuleHit,
     SearchMatch,
-    SimilarEvent,
 )
 from kilocam.events.types import CameraWindowCounts, ChangeCursor
 from kilocam.events.visual_search.picture_checks.types import PictureModels
@@ -138,7 +137,7 @@ class FakeData:
     async def known_plates(self) -> None:
         """Plates are switched off."""
 
-    async def similar_events(self, id_: str, limit: int) -> Sequence[SimilarEvent]:
+    async def similar_events(self, id_: str, limit: int, wanted: EventFilter) -> None:
         raise AssertionError(id_)
 
     async def hit_counts(self, rule: CameraRule, from_us: int, to_us: int) -> Sequence[HitCount]:

@@ -21,7 +21,7 @@ MAX_ANSWER_LENGTH = 4000
 _HANDLES = re.compile(
     r" ?[\[(【] ?([a-z]\d{1,6}(?: ?[,;、] ?[a-z]\d{1,6})*) ?[\])】]", re.IGNORECASE
 )
-_END = re.compile(r"[.?!](?=\s+[^\sa-z\d]|\s*$)|[。\n]")
+_END = re.compile(r"[.?!](?=\s+[^\sa-z]|\s*$)|[。\n]")
 _MARKUP = re.compile(r"[*`#|]+|^\s*(?:[-•]|\d\d?[.)]) ", re.MULTILINE)
 _ADDRESS = re.compile(r"://|\bwww\.|\w\.[a-z]{2,}\b|\]\(|<\S|\w@\w|(?<!\S)/\w", re.IGNORECASE)
 _QUOTED = re.compile(r'["“„«「‘]([^"“”„«»「」’]+)["”“»」’]')

@@ -90,6 +90,8 @@ async def count(evidence: Evidence, given: CountArguments, limit_s: float) -> Ou
         groups = _group_times(evidence, found, parts, by_part, by) if by else {}
     total = by_part.total()
     lines = [f"Total: {total}."]
+    if found.has_all and (parked := sum(each.still and each.shows_object for each in events)):
+        lines.append(f"Standing still: {parked} of these; moving: {len(events) - parked}.")
     if plan.hours and searched is all_day and all_count:
         lines.append(f"That is {_percent(total, all_count)} of the {all_count} at all hours.")
     lines += [*_describe_groups(groups, total, by), *_describe_days(evidence, days, by)]

@@ -187,7 +187,7 @@ async def find_matches(
     if plan.may_need_pictures and (judged := await judge_pictures(finder, found, limit_s)):
         found, read_by = replace(judged.matches, plan=plan), judged.model
         notes.append(describe_check(judged))
-    elif plan.description and not found.events:
+    elif plan.description and (await finder.find_again(found, replace(plan, words=()))).events:
         raise WrongCall("no model could check the description: leave it out, and use look")
     else:
         notes += describe_word_limits(plan)

@@ -116,7 +116,7 @@ class Toolbox:
             outcome = replace(outcome, notes=[silent, *outcome.notes])
         handle, facts = f"r{len(self.results) + 1}", outcome.facts
         self.outcomes[handle], self.evidence.facts[handle] = outcome, facts
-        for row in outcome.footage:
+        for row in () if name == "count" else outcome.footage:  # a count does not list its examples
             self.evidence.facts[row.handle].results.append(handle)
         result = self.results[handle] = ToolResult(
             handle=handle,
