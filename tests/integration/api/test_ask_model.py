@@ -275,6 +275,9 @@ def unquoted(answer: dict[str, Any]) -> dict[str, Any]:
     for section in sections:
         stories = section["stories"]
         section["stories"] = [[e | {"text": hide(e["text"])} for e in each] for each in stories]
+    [turn] = answer["history"]
+    assert answer["answer"].startswith(turn["answer"])
+    texts["history"] = turn | {"answer": ""}
     return {**answer, **texts, "sections": sections, "steps": [], "answered_by": ""}
 
 

@@ -55,7 +55,7 @@ class Scene:
             rewording = RewordingModel(chat, 30_000)
             self._asking.current = AskService(rewording, FakeClock(NOW), connected=model)
             given = {"question": question, **more}
-            answer = await call_endpoint(Caller(principal=who), endpoint, given)
+            answer = await call_endpoint(Caller(principal=who, tenant="default"), endpoint, given)
         self.asked = server.asked
         return answer.model_dump(mode="json", by_alias=True)
 

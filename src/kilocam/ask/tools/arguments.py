@@ -28,9 +28,11 @@ class Arguments(BaseModel):
 
     @model_validator(mode="before")
     @classmethod
-    def _drop_empty(cls, given: object) -> object:
+    def _check_names(cls, given: object) -> object:
         if not isinstance(given, Mapping):
             return given
+        if unknown := sorted(given.keys() - cls.model_fields.keys()):
+            raise ValueError(f"{unknown[0]!r} is unknown; there are {', '.join(cls.model_fields)}")
         return {name: value for name, value in given.items() if value not in (None, "", [], {})}
 
 

@@ -90,7 +90,7 @@ class Toolbox:
         try:
             output = await self._run(name, given)
         except ValidationError as error:
-            faults = (f"{'.'.join(map(str, e['loc']))}: {e['msg']}" for e in error.errors())
+            faults = (f"{'.'.join(map(str, e['loc'])) or name}: {e['msg']}" for e in error.errors())
             output = _wrong_call("; ".join(faults))
         except InvalidEventRequest as error:
             output = _wrong_call(str(error))

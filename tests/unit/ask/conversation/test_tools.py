@@ -56,7 +56,7 @@ def test_find_takes_arguments_as_models_write_them(arguments, first):
         ("find", {"when": "2031-01-01"}, "time"),
         ("find", {"cameras": ["roof"]}, "choose from back-garden"),
         ("find", {"classes": ["camion"]}, "no class"),
-        ("find", {"colour": "red"}, "colour: Extra"),
+        ("find", {"colour": "red"}, "there are when, cameras"),
         ("find", {"more": {"colours": ["rouge"]}}, "no colour"),
         ("find", {"more": {"zones": ["lawn"]}}, "no zone"),
         ("find", {"more": {"min_seconds": -1}}, "min_seconds"),

@@ -13,6 +13,7 @@ from kilocam.analysis.on_demand.vision_worker import (
     SharedVisionModel,
     share_vision_model,
 )
+from kilocam.ask.service import ASK_TIMEOUT_S
 from kilocam.core import SystemClock
 from kilocam.core.llm import llm_endpoint
 from kilocam.core.settings import LlmSettings
@@ -91,7 +92,8 @@ async def _open_endpoint(settings: LlmSettings, stack: AsyncExitStack) -> Vision
 
     endpoint = llm_endpoint(settings)
     _log.info("pictures for questions and alerts are sent to %s", endpoint.label)
-    chat = LanguageModel(endpoint, use="picture checks", patience_s=MAX_CHECK_S - _ANSWER_S)
+    limit_s, patience_s = max(ASK_TIMEOUT_S, settings.seconds_per_question), MAX_CHECK_S - _ANSWER_S
+    chat = LanguageModel(endpoint, limit_s=limit_s, use="picture checks", patience_s=patience_s)
     return EndpointVisionModel(await stack.enter_async_context(chat), settings)
 
 
