@@ -273,6 +273,15 @@ CREATE TRIGGER not_erased BEFORE INSERT ON kilocam.correction FOR EACH ROW WHEN 
 GRANT SELECT,INSERT,DELETE,UPDATE ON TABLE kilocam.correction TO kilocam_app;
 SELECT kilocam.secure('kilocam.correction');
 
+CREATE TABLE kilocam.counted_day (
+    tenant text NOT NULL,
+    day timestamp with time zone NOT NULL,
+    is_whole boolean DEFAULT false NOT NULL
+);
+ALTER TABLE ONLY kilocam.counted_day ADD CONSTRAINT counted_day_pkey PRIMARY KEY (tenant, day);
+GRANT SELECT ON TABLE kilocam.counted_day TO kilocam_app;
+SELECT kilocam.secure('kilocam.counted_day');
+
 CREATE TABLE kilocam.description_budget (
     tenant text NOT NULL,
     day date NOT NULL,
@@ -412,6 +421,10 @@ CREATE INDEX event_tenant_plate_key_start_idx ON ONLY kilocam.event USING btree 
 CREATE INDEX event_tenant_start_id_idx ON ONLY kilocam.event USING btree (tenant, start DESC, id DESC);
 CREATE INDEX event_tenant_start_id_idx1 ON ONLY kilocam.event USING btree (tenant, start DESC, id DESC) WHERE (plate_key <> ''::text);
 CREATE INDEX event_tenant_start_id_idx2 ON ONLY kilocam.event USING btree (tenant, start DESC, id DESC) WHERE (zones <> '{}'::text[]);
+CREATE TRIGGER count_deleted AFTER DELETE ON kilocam.event REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION kilocam.count_changed_events('-1');
+CREATE TRIGGER count_inserted AFTER INSERT ON kilocam.event REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION kilocam.count_changed_events('1');
+CREATE TRIGGER count_updated_new AFTER UPDATE ON kilocam.event REFERENCING OLD TABLE AS other NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION kilocam.count_changed_events('1');
+CREATE TRIGGER count_updated_old AFTER UPDATE ON kilocam.event REFERENCING OLD TABLE AS changed NEW TABLE AS other FOR EACH STATEMENT EXECUTE FUNCTION kilocam.count_changed_events('-1');
 CREATE TRIGGER not_erased BEFORE UPDATE OF description, plate, tags, face ON kilocam.event FOR EACH ROW WHEN (((CURRENT_USER <> 'kilocam_migrate'::name) AND (((new.description <> ''::text) AND (new.description <> old.description)) OR ((new.plate <> ''::text) AND (new.plate <> old.plate)) OR ((new.tags <> ''::text) AND (new.tags <> old.tags)) OR ((new.face <> ''::text) AND (new.face <> old.face))))) EXECUTE FUNCTION kilocam.skip_erased_enrichment();
 CREATE TRIGGER set_plate_key BEFORE INSERT OR UPDATE OF plate ON kilocam.event FOR EACH ROW WHEN (((new.plate <> ''::text) OR (new.plate_key <> ''::text))) EXECUTE FUNCTION kilocam.set_plate_key();
 GRANT SELECT,INSERT,DELETE ON TABLE kilocam.event TO kilocam_app;
@@ -426,6 +439,20 @@ GRANT UPDATE(face) ON TABLE kilocam.event TO kilocam_app;
 GRANT UPDATE(person_id) ON TABLE kilocam.event TO kilocam_app;
 GRANT UPDATE(read_boxes) ON TABLE kilocam.event TO kilocam_app;
 SELECT kilocam.secure('kilocam.event');
+
+CREATE TABLE kilocam.event_count (
+    tenant text NOT NULL,
+    day timestamp with time zone NOT NULL,
+    camera text NOT NULL,
+    class text NOT NULL,
+    zones text[] NOT NULL,
+    of_camera boolean NOT NULL,
+    sums bytea
+);
+ALTER TABLE ONLY kilocam.event_count ADD CONSTRAINT event_count_pkey PRIMARY KEY (tenant, day, camera, class, zones, of_camera);
+CREATE INDEX event_count_day_idx ON kilocam.event_count USING btree (day);
+GRANT SELECT,INSERT,DELETE,UPDATE ON TABLE kilocam.event_count TO kilocam_app;
+SELECT kilocam.secure('kilocam.event_count');
 
 CREATE TABLE kilocam.fence (
     tenant text NOT NULL,
@@ -1131,6 +1158,55 @@ begin
   return low;
 end $$;
 
+CREATE FUNCTION kilocam.count_changed_events() RETURNS trigger
+    LANGUAGE plpgsql
+    AS $_$
+declare
+  columns constant text := 'tenant, id, start, camera, class, zones, state_box';
+  emptied tid[];
+begin
+  perform pg_advisory_xact_lock_shared(count_lock(tenant, day))
+  from (select distinct tenant, date_trunc('day', start, 'UTC') as day from changed) days;
+  if not found or not exists (
+    select from changed, lateral (
+      select from counted_day
+      where tenant = changed.tenant and day = date_trunc('day', changed.start, 'UTC') offset 0) days
+  ) then
+    return null;
+  end if;
+  execute format($sql$
+    with written as (
+      insert into event_count as old_count
+      select tenant, day, camera, class, zones, of_camera,
+        string_agg(int4send(quarter::int) || int4send(events::int), '')
+      from (
+        select tenant, day, camera, class, zones,
+          class = 'person' and substr(id::text, 15, 9) = '8b1c-a5e8' as of_camera,
+          floor(date_part('epoch', start) / 900) as quarter, count(*) * $1 as events
+        from (select %s from changed %s) each join counted_day using (tenant)
+        where day = date_trunc('day', start, 'UTC')
+          and (state_box = '' or right(id::text, 1) in ('1', '3'))
+        group by 1, 2, 3, 4, 5, 6, 7
+      ) each group by 1, 2, 3, 4, 5, 6 order by 1, 2, 3, 4, 5, 6
+      on conflict (tenant, day, camera, class, zones, of_camera) do update set sums = (
+        select string_agg(int4send(quarter) || int4send(events::int), '') from (
+          select quarter, sum(events) as events from unpack_sums(old_count.sums || excluded.sums)
+          group by quarter having sum(events) <> 0) each)
+      returning ctid as address, sums
+    )
+    select array_agg(address) from written where sums is null
+  $sql$, columns, case when tg_op = 'UPDATE' then format('except select %s from other', columns) end)
+  into emptied using tg_argv[0]::integer;
+  if emptied is not null then
+    delete from event_count where ctid = any(emptied);
+  end if;
+  return null;
+end $_$;
+
+CREATE FUNCTION kilocam.count_lock(tenant text, day timestamp with time zone) RETURNS bigint
+    LANGUAGE sql STABLE PARALLEL SAFE
+    RETURN hashtextextended(((('count/'::text || tenant) || '/'::text) || (EXTRACT(epoch FROM day))::bigint), (0)::bigint);
+
 CREATE FUNCTION kilocam.drop_days(parent regclass, before date) RETURNS SETOF text
     LANGUAGE plpgsql SECURITY DEFINER
     SET search_path TO 'pg_catalog', 'pg_temp'
@@ -1565,6 +1641,14 @@ begin
   end loop;
   return numbers;
 end $$;
+
+CREATE FUNCTION kilocam.unpack_sums(sums bytea) RETURNS TABLE(quarter integer, events integer)
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    AS $$
+  select ('x' || encode(substr(sums, at, 4), 'hex'))::bit(32)::int,
+    ('x' || encode(substr(sums, at + 4, 4), 'hex'))::bit(32)::int
+  from generate_series(1, length(sums), 8) at
+$$;
 
 CREATE FUNCTION kilocam.wake_outbox() RETURNS trigger
     LANGUAGE plpgsql

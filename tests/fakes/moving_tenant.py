@@ -37,6 +37,8 @@ _ODD_ROWS = r"""
   values ('acme', 'gate', now(), gen_random_uuid(), 'car', 'm', now(), '[0.1234, -6e-5]');
   insert into seen_mark (tenant, id, camera, start, ends, as_of, seen, whole, actor)
   select 'acme', md5('')::uuid, 'gate', now(), now(), 1, true, true, '' from generate_series(1, 2);
+  insert into counted_day
+  select 'acme', date_trunc('day', now(), 'UTC') - n * interval '24 h' from generate_series(0, 1) n;
 """
 
 
@@ -79,7 +81,8 @@ class MovingTenant:
             )
         await self.write_event()
         events = await self.value(shard, "select count(*) from event where tenant = 'acme'")
-        assert events == self.event_count
+        summed = "select sum(events) from event_count, unpack_sums(sums) where tenant = 'acme'"
+        assert events == await self.value(shard, summed) == self.event_count
 
 
 @asynccontextmanager

@@ -104,6 +104,15 @@ tenant not in (select fenced_tenants())
 -- Not a state whose observation only began; `is_state_change` explains the last digit of its id.
 (state_box = '' or right(id::text, 1) in ('1', '3'))
 
+-- name: is_of_camera
+-- A person that the camera itself has found; `core.ids` explains the mark in the id.
+(class = 'person' and substr(id::text, 15, 9) = '8b1c-a5e8')
+
+-- name: is_counted
+-- Of the tenant $1 and not of the classes $2; $3 to $5 restrict cameras, classes and zones.
+tenant = $1 and class <> all($2::text[]) and ($3::text[] is null or camera = any($3))
+  and ($4::text[] is null or class = any($4)) and ($5::text[] is null or zones && $5)
+
 -- name: activity_end
 -- Of a state only the change is activity, not the hours that it lasts.
 case when state_box = '' then ends else start end

@@ -10,8 +10,8 @@ where start < $1 group by 1 having max(imported) < $2 order by 1 desc;
 
 -- name: drop_other_rows
 -- Deletes up to $3 rows of a partition that belong to no import since $1. A row may begin $2
--- microseconds before its footage.
-delete from @partition where ctid = any(array(
+-- microseconds before its footage. Only a delete from the whole table runs its triggers.
+delete from @table where @time >= @day and @time < @day + interval '24 hours' and ctid = any(array(
   select ctid from @partition stored
   where tenant not in (select fenced_tenants()) and not exists (
     select from imported_range r

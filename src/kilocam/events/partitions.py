@@ -171,6 +171,7 @@ async def drop_partitions(
             _IMPORT_SQL["drop_old_ranges"],
             _SQL["drop_old_marks"],
             _SQL["drop_old_corrections"],
+            _SQL["drop_old_sums"],
         ):
             await delete_in_batches(
                 partial(control.all_tenants, location), query, before_us // DAY_US * DAY_US
@@ -218,6 +219,7 @@ async def _drop_days(
                 async with control.all_tenants(location) as transaction:
                     await transaction.execute(_SQL["wait_briefly"], f"{DROP_WAIT_MS}ms")
                     await transaction.execute(f"drop table if exists {name}")
+                    await transaction.execute(_SQL["drop_counted_day"], name)
             except StatementTimeout as error:
                 busy = error
                 break
@@ -235,6 +237,7 @@ async def _drop_other_rows(
     column = _TIME_COLUMNS.get(table, "start")
     lead_us = _LEAD_US.get(table, HOUR_US if column == "hour" else _WINDOW_LEAD_US)
     sql = _IMPORT_SQL["drop_other_rows"].replace("@partition", partition).replace("@time", column)
+    sql = sql.replace("@table", table).replace("@day", f"timestamptz '{partition[-8:]} 00:00Z'")
     is_packed = table == "dismissed_contribution"
     sql = sql.replace("@camera", "content ->> 'camera'" if is_packed else "camera")
     await delete_in_batches(partial(control.all_tenants, location), sql, before_us, lead_us)

@@ -606,6 +606,16 @@ delete from correction where ctid = any(array(
   select ctid from correction where pattern is null and at < $1
     and tenant not in (select fenced_tenants()) limit $2));
 
+-- name: drop_counted_day
+-- If $1 is the name of a partition of `event`, ends the use of that day's sums.
+delete from counted_day where 'event_' || to_char(day at time zone 'UTC', 'YYYYMMDD') = $1;
+
+-- name: drop_old_sums
+-- Deletes up to $2 sums of all tenants for dropped days before a time.
+delete from event_count where ctid = any(array(
+  select ctid from event_count where day < $1 and (tenant, day) not in (select tenant, day from counted_day)
+    and tenant not in (select fenced_tenants()) limit $2));
+
 -- name: remember_clock
 -- Saves the time that `clock_memory` returns.
 insert into retention_clock (memory) values ($1) on conflict (single) do update set memory = $1;

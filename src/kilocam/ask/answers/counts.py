@@ -85,8 +85,9 @@ def total_count(counts: Sequence[EventCounts]) -> int:
 
 def _without_doubles(counts: Sequence[EventCounts]) -> list[EventCounts]:
     """Count a camera's own detections only as far as they exceed those of analysis."""
-    by_key = {(each.camera, each.label): Counter(each.by_part) for each in counts}
-    for (camera, label), own in by_key.items():
+    by_key = {(each.camera, each.label): each.by_part for each in counts}
+    for camera, label in list(by_key):
         for other in _SEEN_AS.get(label, ()):
-            own.subtract(by_key.get((camera, other), {}))
-    return [EventCounts(camera=k[0], label=k[1], by_part=+own) for k, own in by_key.items() if +own]
+            if seen := by_key.get((camera, other)):
+                by_key[camera, label] = Counter(by_key[camera, label]) - Counter(seen)
+    return [EventCounts(camera=k[0], label=k[1], by_part=own) for k, own in by_key.items() if own]

@@ -3,7 +3,7 @@
 The control process runs this for each day that ended two hours ago, the newest first.
 
 1. Vacuum and analyse the tables, so that index-only scans work and the planner has statistics.
-2. For a day with many events, build an index by camera and class.
+2. For a day with many events, build an index by camera and class, and sums for counts.
 3. For a model with many vectors, build an index by class that holds copies of the vectors. An exact
    search then reads only the wanted class, from neighbouring pages.
 4. Build a vector index (HNSW) for each tenant with many vectors of one model.
@@ -33,6 +33,7 @@ from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.units import HOUR_US, SECOND_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import day_of, day_start_us
+from kilocam.events.store.event_counts import sum_up_day
 from kilocam.events.store.window_folding import fold_closed_days
 
 _SQL = load_event_queries()
@@ -97,7 +98,7 @@ class PartitionMaintenance:
                     key = place, (moves, imported_us), day
                     if now_us >= self._due_us.get(key, 0):
                         self._build_error = ""
-                        made += await self._maintain_day(session, day)
+                        made += await self._maintain_day(place, session, day)
                         self._finish_day(key, now_us)
                 await fold_closed_days(
                     self._control, place, session, first_open, pausing=self._pausing
@@ -113,7 +114,7 @@ class PartitionMaintenance:
             failure.clear()
         self._due_us[key] = now_us + REBUILD_AFTER_US if self._build_error else math.inf
 
-    async def _maintain_day(self, session: Transaction, day: date) -> int:
+    async def _maintain_day(self, place: SchemaLocation, session: Transaction, day: date) -> int:
         from_us, until_us = day_start_us(day), day_start_us(day + timedelta(days=1))
         for name in [f"{table}_{day:%Y%m%d}" for table in _VACUUMED_TABLES]:
             if (
@@ -122,6 +123,7 @@ class PartitionMaintenance:
             ):
                 await session.execute(f"vacuum (analyze) {name}")
         await self._index_events(session, day)
+        await self._sum_up(place, session, from_us)
         if not await session.fetchval(_SQL["has_vectors"]):
             return 0
         await self._index_labels(session, day, (from_us, until_us))
@@ -142,6 +144,16 @@ class PartitionMaintenance:
             name = f"{table}_camera_class"
             statement = await session.fetchval(_SQL["camera_class_index"], name, table)
             await self._build(session, name, statement)
+
+    async def _sum_up(self, place: SchemaLocation, session: Transaction, day_us: int) -> None:
+        started = time.monotonic()
+        try:
+            async for _ in sum_up_day(self._control, place, session, day_us):
+                await self._pause(started)
+                started = time.monotonic()
+        except DatabaseError as error:
+            _log.warning("summing up a day's events failed, so counts are slower: %s", error)
+            self._build_error = str(error)
 
     async def _index_labels(self, session: Transaction, day: date, within: tuple[int, int]) -> None:
         table = f"likeness_{day:%Y%m%d}"

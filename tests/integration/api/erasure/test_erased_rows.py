@@ -53,7 +53,7 @@ TABLES = {
     "counts and progress of work": """window_state_folded window_count stage_count parked_windows
         checkpoint partition_tenant hearing sound_progress unsought backfill backfill_tenant
         offered_camera description_budget digest_sent alert_place stream_place health_checker
-        retention_clock""",
+        retention_clock counted_day event_count""",
     "the present state": "camera_fault state_box",
     "what users have entered": "audit_log saved_search fleet_event tenant camera token rule",
     "the installation": """context_key directory footage_key erased_tenant fence last_known

@@ -233,7 +233,7 @@ async def test_failed_build_shows_in_health_until_it_is_repeated(
 async def test_days_without_partitions_cost_nothing(env: EventsFixture, monkeypatch) -> None:
     days = []
 
-    async def note(_maintenance, _session, day) -> int:
+    async def note(_maintenance, _place, _session, day) -> int:
         days.append(day)
         return 0
 

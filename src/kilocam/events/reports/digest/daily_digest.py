@@ -1,9 +1,8 @@
 """The daily digest: anomalies, event counts and missing footage of one day.
 
-A day is a local calendar day, with 23 or 25 hours when clocks change. Events are counted by one
-statement over the day and the seven days before. Recording and analysis are summarised by hour from
-`window_count`. An hour without any window has no footage, or its footage was never offered for
-analysis.
+A day is a local calendar day, with 23 or 25 hours when clocks change. Events are counted over the
+day and the seven days before. Recording and analysis are summarised by hour from `window_count`. An
+hour without any window has no footage, or its footage was never offered for analysis.
 """
 
 import asyncio
@@ -30,8 +29,8 @@ from kilocam.events.reports.digest.anomalies import (
 )
 from kilocam.events.reports.story.facts import NO_PATH, ObjectPath, load_paths
 from kilocam.events.search.clock_times import local_time_us
-from kilocam.events.search.ranking import filter_parameters
 from kilocam.events.store.erased_times import load_erasure_version
+from kilocam.events.store.event_counts import PartCounts, load_event_counts
 from kilocam.events.transactions import custom_plan_transaction, event_transaction
 from kilocam.events.types import ANALYSED, Event, EventFilter, event_from_row
 
@@ -152,26 +151,13 @@ class DigestService:
 
         OCR text is left out, because masks may hide it.
         """
-        cameras, labels, _, _ = filter_parameters(wanted)
         async with custom_plan_transaction(self._database, tenant, replica=True) as transaction:
-            rows = await transaction.fetch(
-                _SQL["seen"],
-                tenant,
-                bounds,
-                bounds[0],
-                bounds[-1],
-                [*FAULT_LABELS, TEXT],
-                cameras,
-                labels,
-                list(wanted.zones) or None,
+            counts = await load_event_counts(
+                transaction, tenant, wanted, bounds, without=[*FAULT_LABELS, TEXT]
             )
         return [
-            EventCounts(
-                camera=row["camera"],
-                label=row["label"],
-                by_part=dict(zip(row["parts"], row["events"], strict=True)),
-            )
-            for row in rows
+            EventCounts(camera=camera, label=label, by_part=by_part)
+            for (camera, label), by_part in counts.items()
         ]
 
     @repeat_on_primary
@@ -206,16 +192,9 @@ class DigestService:
             account = await transaction.fetch(_SQL["account"], tenant, first_us, last_us)
             if not account:
                 await self._check_day_is_stored(transaction, tenant, day, end_us)
-            seen = await transaction.fetch(
-                _SQL["seen"],
-                tenant,
-                bounds,
-                bounds[0],
-                end_us,
-                list(FAULT_LABELS),
-                list(cameras) or None,
-                None,
-                None,
+            wanted = EventFilter(cameras=tuple(cameras))
+            seen = await load_event_counts(
+                transaction, tenant, wanted, bounds, without=list(FAULT_LABELS)
             )
             watched = await transaction.fetch(
                 _SQL["watched"], tenant, bounds, _hour_near(bounds[0]), last_us
@@ -224,7 +203,7 @@ class DigestService:
             left_out = await transaction.fetch(_SQL["left_out"], tenant, middles)
             hours = _analysed_parts(watched, bounds, now_us)
             unsought = {(middles.index(row["start_us"]), row["label"]) for row in left_out}
-            named = [row for row in seen if row["label"] != UNKNOWN]
+            named = {key: by_part for key, by_part in seen.items() if key[1] != UNKNOWN}
             # In a thread: a thousand cameras have tens of thousands of counts.
             found = await asyncio.to_thread(lambda: find_anomalies(_series(named, hours, unsought)))
             shown = await _shown(transaction, tenant, found[:MAX_ANOMALIES], bounds)
@@ -237,8 +216,8 @@ class DigestService:
             unusual=shown,
             unusual_more=len(found) - len(shown),
             compared=len(compared),
-            classes=_counted(seen, "label"),
-            cameras=_counted(seen, "camera"),
+            classes=_counted((label, by_part) for (_, label), by_part in seen.items()),
+            cameras=_counted((camera, by_part) for (camera, _), by_part in seen.items()),
             accounts=_accounts(account, expected, first_us, min(last_us, now_us)),
         )
 
@@ -316,12 +295,10 @@ def _analysed_parts(rows: Iterable[Row], bounds: Sequence[int], now_us: int) -> 
 
 
 def _series(
-    rows: Iterable[Row], watched: Mapping[str, set[int]], unsought: set[tuple[int, str]]
+    seen: PartCounts, watched: Mapping[str, set[int]], unsought: set[tuple[int, str]]
 ) -> list[EventCountSeries]:
     found = []
-    for row in rows:
-        camera, label = row["camera"], row["label"]
-        events = dict(zip(row["parts"], row["events"], strict=True))
+    for (camera, label), events in seen.items():
         parts = {p for p in watched.get(camera, ()) if (p, label) not in unsought}
         for number, part in enumerate(PartOfDay):
             *before, now = range(number, _TODAY + _PARTS, _PARTS)
@@ -361,12 +338,11 @@ async def _shown(
     )
 
 
-def _counted(rows: Iterable[Row], by: str) -> tuple[tuple[str, int], ...]:
+def _counted(named: Iterable[tuple[str, Mapping[int, int]]]) -> tuple[tuple[str, int], ...]:
     """Events of the requested day."""
     counts = Counter[str]()
-    for row in rows:
-        today = zip(row["parts"], row["events"], strict=True)
-        counts[row[by]] += sum(many for part, many in today if part >= _TODAY)
+    for name, by_part in named:
+        counts[name] += sum(many for part, many in by_part.items() if part >= _TODAY)
     return tuple((+counts).most_common())
 
 

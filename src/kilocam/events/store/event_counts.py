@@ -1,0 +1,110 @@
+"""Counts events by camera, class and time, from sums where a day has them.
+
+Control sums up a tenant's busy day after its end, by quarters of an hour, which fit all time zones.
+From then on, triggers on `event` keep these sums exact. Other days, and quarters that a bound
+divides, are counted from their events.
+"""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import AsyncIterator, Iterable, Sequence
+
+import numpy as np
+from numpy.typing import NDArray
+
+from kilocam.core.database import (
+    ControlDatabase,
+    Row,
+    SchemaLocation,
+    Transaction,
+    load_fenced_tenants,
+)
+from kilocam.core.units import DAY_US, MINUTE_US
+from kilocam.events.columns import load_event_queries
+from kilocam.events.search.ranking import filter_parameters
+from kilocam.events.types import EventFilter
+
+_SQL = load_event_queries("kilocam.events.store", "event_counts.sql")
+
+MIN_SUMMED_EVENTS = 1_000
+"""Minimum number of events of one tenant and day for sums. Fewer are counted in a millisecond."""
+_QUARTER_US = 15 * MINUTE_US
+PartCounts = dict[tuple[str, str], dict[int, int]]
+"""By camera and class, and by the index of the time after which the events began."""
+
+
+async def load_event_counts(
+    transaction: Transaction,
+    tenant: str,
+    wanted: EventFilter,
+    bounds: Sequence[int],
+    *,
+    without: Sequence[str],
+) -> PartCounts:
+    """Count the events of some cameras, classes and zones that began between these times.
+
+    Of the people that a camera and Kilocam found, the greater number counts. The classes `without`
+    are left out.
+    """
+    cameras, labels, _, _ = filter_parameters(wanted)
+    scope = tenant, without, cameras, labels, list(wanted.zones) or None
+    part_count = len(bounds) - 1
+    days = await transaction.fetchval(_SQL["counted_days"], tenant, bounds[0], bounds[-1])
+    starts = np.arange(min(days, default=0), max(days, default=0) + DAY_US, _QUARTER_US)
+    parts, last_parts = np.searchsorted(bounds, [starts, starts + _QUARTER_US - 1], "right") - 1
+    is_summed = (parts == last_parts) & (parts >= 0) & (parts < part_count)
+    is_summed &= np.isin(starts - starts % DAY_US, days)
+    summed = starts[is_summed].tolist()
+    rows: list[Row] = []
+    if summed:
+        first = days[0] // _QUARTER_US - part_count  # the places of quarters follow those of parts
+        rows += await transaction.fetch(_SQL["read_sums"], *scope, days, first)
+    ends = [start_us + _QUARTER_US for start_us in summed]
+    for from_us, to_us in zip([bounds[0], *ends], [*summed, bounds[-1]], strict=True):
+        if from_us < to_us:
+            rows += await transaction.fetch(_SQL["count_range"], *scope, from_us, to_us, bounds)
+    place_parts = np.append(np.arange(part_count), np.where(is_summed, parts, part_count))
+    return await asyncio.to_thread(_add_up, rows, place_parts, part_count)
+
+
+def _add_up(rows: Iterable[Row], place_parts: NDArray[np.int64], part_count: int) -> PartCounts:
+    """`place_parts` has the part of each place of the rows, or `part_count` to leave it out."""
+    groups: dict[tuple[str, str], list[Row]] = defaultdict(list)
+    for row in rows:
+        groups[row["camera"], row["class"]].append(row)
+    counts: PartCounts = {}
+    for key, group in sorted(groups.items()):
+        totals = np.zeros((2, part_count + 1), np.int64)
+        for row in group:
+            places, events = np.frombuffer(row["sums"], ">i4").astype(np.int64).reshape(-1, 2).T
+            np.add.at(totals[int(row["of_camera"])], place_parts[places - row["first"]], events)
+        greater = totals[:, :part_count].max(axis=0)
+        if found := np.flatnonzero(greater).tolist():
+            counts[key] = dict(zip(found, greater[found].tolist(), strict=True))
+    return counts
+
+
+async def sum_up_day(
+    control: ControlDatabase, location: SchemaLocation, session: Transaction, day_us: int
+) -> AsyncIterator[None]:
+    """Add the missing sums of a day. Yields after each camera, for which the day's writers wait."""
+
+    async def change(tenant: str, queries: Sequence[str], *more: str) -> bool:
+        async with control.all_tenants(location) as transaction:
+            if tenant in await load_fenced_tenants(transaction):
+                return False
+            await transaction.execute(_SQL["lock_day"], tenant, day_us)
+            for query in queries:
+                await transaction.execute(_SQL[query], tenant, day_us, *more)
+            return True
+
+    for busy in await session.fetch(_SQL["tenants_to_count"], day_us, MIN_SUMMED_EVENTS):
+        tenant = busy["tenant"]
+        if not await change(tenant, ["begin_day"]):
+            continue
+        for row in await session.fetch(_SQL["cameras_to_count"], tenant, day_us):
+            if not await change(tenant, ["drop_sums", "put_sums"], row["camera"]):
+                break
+            yield
+        else:
+            await change(tenant, ["finish_day"])
