@@ -117,7 +117,7 @@ def sse_response(events: AsyncGenerator[str, None], check_access: _AccessCheck) 
 async def endpoint_sse_response(
     request: Request, events: SseEvents, check_access: _AccessCheck
 ) -> Response:
-    """The same for an endpoint, which ends if the client disconnects.
+    """The same with keepalives, for an endpoint, which ends if the client disconnects.
 
     An error before the first event becomes a problem.
 
@@ -139,10 +139,20 @@ async def _send_while_allowed(
 
 
 async def _format_events(first: tuple[str, str], events: SseEvents) -> AsyncGenerator[str, None]:
-    async with aclosing(events):
-        yield format_event(*first)
-        async for name, body in events:
-            yield format_event(name, body)
+    coming: asyncio.Future[tuple[str, str] | None] | None = None
+    event: tuple[str, str] | None = first
+    try:
+        while event:
+            yield format_event(*event)
+            coming = asyncio.ensure_future(anext(events, None))
+            while not (await asyncio.wait({coming}, timeout=KEEPALIVE_S))[0]:
+                yield ": working\n\n"
+            event = coming.result()
+    finally:
+        if coming and coming.cancel():  # that ends `events`, which cannot be closed while it runs
+            await asyncio.wait({coming})
+        else:
+            await events.aclose()
 
 
 async def _first(events: SseEvents) -> tuple[str, str]:

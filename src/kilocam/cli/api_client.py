@@ -13,6 +13,7 @@ from urllib.parse import urlencode, urlsplit
 from kilocam.core import ConfigError, KilocamError, is_loopback
 from kilocam.core.data_dir import DataDir
 from kilocam.core.files import read_text_or_empty
+from kilocam.core.network.streamed_answer import EVENT_STREAM, STREAMED_PATHS, read_outcome
 from kilocam.run.supervisor.status import running_supervisor
 
 _TIMEOUT_S = 30.0
@@ -102,6 +103,7 @@ class ApiClient:
         wanted = {k: v for k, v in (query or {}).items() if v is not None}
         url = self.address(path) + (f"?{urlencode(wanted, doseq=True)}" if wanted else "")
         usual = {"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"}
+        usual |= {"Accept": EVENT_STREAM} if path in STREAMED_PATHS else {}
         request = urllib.request.Request(  # noqa: S310 - the scheme was checked
             url,
             method=method,
@@ -110,7 +112,7 @@ class ApiClient:
         )
         try:
             with self._opener.open(request, timeout=wait_s) as answer:
-                text = answer.read()
+                text, media_type = answer.read(), answer.headers.get_content_type()
         except urllib.error.HTTPError as error:
             raise ServerError(_detail(error), error.code) from None
         except (OSError, HTTPException) as error:
@@ -118,6 +120,11 @@ class ApiClient:
             raise ServerError(
                 f"{self._server} cannot be reached ({reason}); is the server running?"
             ) from None
+        if media_type == EVENT_STREAM:
+            is_answer, outcome = read_outcome(text)
+            if not is_answer:
+                raise ServerError(outcome["detail"], outcome["status"])
+            return outcome
         return json.loads(text) if text else None
 
     def pages(self, path: str, **query: object) -> Iterator[Any]:

@@ -14,6 +14,7 @@ from urllib.parse import quote
 import httpx2
 
 from kilocam.core import KilocamError
+from kilocam.core.network.streamed_answer import EVENT_STREAM, STREAMED_PATHS, read_outcome
 
 _P = ParamSpec("_P")
 _R = TypeVar("_R")
@@ -100,6 +101,7 @@ class RemoteMethod(Generic[_P, _R]):
         in_path = {n: quote(str(values.pop(n)), safe="") for n in given if f"{{{n}}}" in self.path}
         headers = {header: values.pop(n) for n, header in self.headers.items() if n in values}
         headers |= {"Prefer": "respond-async"} if self.is_async else {}
+        headers |= {"Accept": EVENT_STREAM} if self.path in STREAMED_PATHS else {}
         request = {"method": self.method, "url": self.path.format(**in_path), "headers": headers}
         file = values.pop("body", None)
         if file is None and self.method not in ("GET", "DELETE"):
@@ -138,7 +140,13 @@ def _reaching() -> Iterator[None]:
 
 
 def _read(answer: httpx2.Response) -> Any:
-    is_json = "json" in answer.headers.get("content-type", "")
+    media_type = answer.headers.get("content-type", "")
+    if media_type.startswith(EVENT_STREAM):
+        is_answer, outcome = read_outcome(answer.content)
+        if not is_answer:
+            raise ApiError(outcome["status"], outcome)
+        return outcome
+    is_json = "json" in media_type
     if not answer.is_success:
         raise ApiError(answer.status_code, answer.json() if is_json else {})
     return answer.json() if is_json else answer.content or None

@@ -241,8 +241,8 @@ export async function ask(given: Operations["ask"][0], tell: (step: StepOut) => 
   const reader = answer.body!.pipeThrough(new TextDecoderStream()).getReader();
   let text = "";
   for (;;) {
-    const { done, value } = await reader.read();
-    if (done) throw new ApiError(0, t("the answer was cut off; ask again"));
+    const { value } = await reader.read().catch(() => ({ value: undefined }));
+    if (value === undefined) throw new ApiError(0, t("the answer was cut off; ask again"));
     const parts = (text + value).split(/\r?\n\r?\n/);
     text = parts.pop()!;
     for (const part of parts) {

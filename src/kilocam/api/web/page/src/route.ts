@@ -43,8 +43,12 @@ export function setQuery(values: Record<string, string>): void {
 const scrolled = new Map<string, number>();
 const keyOf = (hash: string): string => hash.replace(/^#\/?/, "");
 
-/** Scroll to where this view was left, once its content is there. */
-export const restoreScroll = (): void => scrollTo(0, scrolled.get(keyOf(location.hash)) ?? 0);
+/** Scroll to where this view was left, once its content is there. A new view begins at `start`, or at its top. */
+export function restoreScroll(start?: Element | null): void {
+  const top = scrolled.get(keyOf(location.hash));
+  if (start && top === undefined) start.scrollIntoView();
+  else scrollTo(0, top ?? 0);
+}
 
 const isPlayer = (hash: string): boolean => hash.startsWith("#/camera/");
 let origin = "";

@@ -1,8 +1,9 @@
 // The ways in: name and password, a passkey, the provider, or a token.
 import { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { ApiError, api } from "../api";
 import { attempt } from "../ui/Dialog";
+import { forgetConversations } from "../ask/conversation";
 import { Field, Form, Trouble, Values } from "../ui/Form";
 import { Logo } from "../ui/Logo";
 import { hasPasskeys, signInByPasskey } from "./passkeys";
@@ -31,6 +32,7 @@ export function SignInForm({ refused }: { refused: boolean }) {
   const options = useLoad(() => api("get_sign_in_options", {}));
   const [problem] = useState(takeProblem);
   const [byToken, setByToken] = useState(false);
+  useEffect(forgetConversations, []); // the next user may be another one
   const enter = () => restart(refused ? "#/" : undefined);
   const hasUsers = options.data?.has_users;
   return (

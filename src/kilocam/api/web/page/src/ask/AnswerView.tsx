@@ -8,12 +8,14 @@ import { Card } from "../events/EventCard";
 import { Trouble } from "../ui/Form";
 import { formatWhen } from "../format";
 import { MissingModel } from "./MissingModel";
-import { AskOut, CurrentPictureOut, Plan, StepOut } from "../operations";
+import { CurrentPictureOut, Plan, SectionOut } from "../operations";
 import { PlanChips } from "./PlanChips";
 import { Story } from "../review/Story";
 import { divideAnswer } from "./answerText";
 import { useCameraName } from "../session";
-import { AnswerState } from "./useAnswer";
+import { AnswerState, isFromModel, isOpen } from "./conversation";
+import { Evidence, Progress } from "./Steps";
+import { ResultCard, Statements, divideResults } from "./Results";
 import { language, t } from "../i18n";
 import "./ask.css";
 
@@ -21,69 +23,95 @@ const PICTURE_WIDTH = 960;
 
 type Props = {
   answer: AnswerState;
+  isEarlier?: boolean; // a later question has followed, so this one cannot be changed
+  stop: () => void;
   askPlan: (plan?: Plan) => void; // without a plan, the sentence is asked again
   askQuestion: (words: string) => void;
   showCard: (card: Card, place: string) => ComponentChildren;
 };
 
-export function AnswerView({ answer: { steps, reply, plan, cards, trouble }, askPlan, askQuestion, showCard }: Props) {
-  const { suggestions = [], pictures = [], unchecked = 0, missing_model: missing } = reply ?? {};
-  const isBusy = !reply && !trouble;
-  const proposal = reply?.refused ? null : reply?.condition;
-  const askAgain = () => askPlan(plan);
+export function AnswerView(given: Props) {
+  const { answer, isEarlier, stop, askPlan, askQuestion } = given;
+  const { steps, reply, plan, cards, trouble, isStopped } = answer;
+  const { suggestions = [], unchecked = 0, missing_model: missing } = reply ?? {};
+  const isBusy = isOpen(answer);
+  const isOfModel = isFromModel(reply);
+  const proposal = reply?.refused || isOfModel ? null : reply?.condition;
+  const askAgain = () => askPlan(reply ? plan : answer.asked.plan);
   const { headline, doubt, details, sections = [] } = (reply && divideAnswer(reply)) ?? {};
+  const [results, otherResults] = reply ? divideResults(reply) : [];
+  const showResults = (shown = results) => shown?.map((each) => <ResultCard key={each.handle} result={each} lang={reply!.language} />);
   // There the further sentences are the answer, or say what to do.
   const isWhole =
     ["alert", "coverage", "cameras"].includes(plan?.intent ?? "") || (reply?.refused && !suggestions.length && !cards.length);
-  const wall = (shown: Card[], place: string) =>
-    !!shown.length && <div class="event-cards">{shown.map((card) => showCard(card, place))}</div>;
+  const [isUnfolded, setUnfolded] = useState(false);
+  const isFolded = isEarlier && !isUnfolded && !!(cards.length || sections.length || reply?.pictures?.length);
   return (
     <div class="answer-view">
-      <section class="answer" data-testid="answer" aria-busy={isBusy}>
+      <section class="answer" data-testid={isEarlier ? "earlier-answer" : "answer"} aria-busy={isBusy}>
         {reply?.read_as && (
-          <p class="dim" data-testid="read-as">
+          <p class="dim" data-testid={isEarlier ? undefined : "read-as"}>
             {t("I read this as “{0}”", reply.read_as)}
           </p>
         )}
         <div aria-live="polite" lang={reply?.language}>
-          {isBusy && <p>{isReading(steps) ? t("The language model is reading your question…") : t("Looking…")}</p>}
+          {isStopped && <p class="dim">{t("Stopped.")}</p>}
           {headline && <p class={`lines ${reply?.headline ? "headline" : ""}`}>{headline}</p>}
+          {reply && <Statements reply={reply} />}
           {doubt && <p class="doubt">{doubt}</p>}
           {details && isWhole && <p class="lines">{details}</p>}
         </div>
-        {!!suggestions.length && (
-          <div class="bar suggestions" role="group" aria-label={t("Ask instead")}>
-            {suggestions.map(({ label, question }) => (
-              <button key={question} title={question} onClick={() => askQuestion(question)}>
-                {label}
-              </button>
-            ))}
-          </div>
-        )}
-        {plan && !proposal && <PlanChips {...{ plan, askPlan }} words={reply?.plan_words} />}
-        {isBusy && <PictureProgress steps={steps} />}
+        {showResults()}
         <Trouble text={trouble ?? ""} />
-        {trouble && <button onClick={askAgain}>{t("Try again")}</button>}
-        {missing && <MissingModel name={missing} askAgain={askAgain} />}
-        {unchecked > 0 && (
-          <button onClick={askAgain}>{t("Check more pictures ({0} left)", unchecked.toLocaleString(language))}</button>
+        {!isEarlier && (
+          <>
+            {!!suggestions.length && (
+              <div class="bar suggestions" role="group" aria-label={t("Ask instead")}>
+                {suggestions.map(({ label, question }) => (
+                  <button key={question} title={question} onClick={() => askQuestion(question)}>
+                    {label}
+                  </button>
+                ))}
+              </div>
+            )}
+            {plan && !proposal && <PlanChips {...{ plan, askPlan }} words={reply?.plan_words} />}
+            {isBusy && <Progress {...{ steps, stop }} />}
+            {(trouble || isStopped) && <button onClick={askAgain}>{t("Try again")}</button>}
+            {missing && <MissingModel name={missing} askAgain={askAgain} />}
+            {unchecked > 0 && !isOfModel && (
+              <button onClick={askAgain}>{t("Check more pictures ({0} left)", unchecked.toLocaleString(language))}</button>
+            )}
+          </>
         )}
         {proposal && <AlertMe class="main" label={t("Create alert")} start={{ alert: alertFor(proposal) }} />}
-        <div class="folded">
-          {details && !isWhole && (
-            <details>
-              <summary>{t("Details")}</summary>
-              <p class="lines" lang={reply!.language}>
-                {details}
-              </p>
-            </details>
-          )}
-          {!trouble && <Evidence {...{ steps, reply }} />}
-        </div>
+        {isFolded && <button onClick={() => setUnfolded(true)}>{t("Show the whole answer")}</button>}
+        {!trouble && !isStopped && !isFolded && (
+          <div class="folded">
+            {details && !isWhole && (
+              <details>
+                <summary>{t("Details")}</summary>
+                <p class="lines" lang={reply!.language}>
+                  {details}
+                </p>
+              </details>
+            )}
+            <Evidence {...{ steps, reply }}>{showResults(otherResults)}</Evidence>
+          </div>
+        )}
       </section>
-      {!!pictures.length && (
+      {!isFolded && !isOfModel && <CitedFootage {...given} {...{ sections }} isPreview={!!proposal} />}
+    </div>
+  );
+}
+
+function CitedFootage({ answer: { reply, cards }, showCard, sections, isPreview }: Props & { sections: SectionOut[]; isPreview: boolean }) {
+  const wall = (shown: Card[], place: string) =>
+    !!shown.length && <div class="event-cards">{shown.map((card) => showCard(card, place))}</div>;
+  return (
+    <>
+      {!!reply?.pictures?.length && (
         <div class="current-pictures">
-          {pictures.map((picture) => (
+          {reply.pictures.map((picture) => (
             <CurrentPicture key={picture.camera} {...picture} />
           ))}
         </div>
@@ -97,45 +125,9 @@ export function AnswerView({ answer: { steps, reply, plan, cards, trouble }, ask
           {wall([...new Set(ids)].flatMap((id) => cards.filter((card) => card.id === id)), kind)}
         </section>
       ))}
-      {proposal && !!cards.length && <h2>{t("What it would have found yesterday")}</h2>}
+      {isPreview && !!cards.length && <h2>{t("What it would have found yesterday")}</h2>}
       {!sections.length && wall(cards, "cited")}
-    </div>
-  );
-}
-
-/** After the step with the plan, a step `model` is about the vision model. */
-const isReading = (steps: StepOut[]): boolean => steps.at(-1)?.did === "model" && steps.every(({ given }) => !("intent" in given));
-
-const isPictureCheck = (step?: StepOut): boolean => step?.did === "look" && "total" in step.given;
-
-function PictureProgress({ steps }: { steps: StepOut[] }) {
-  const { checked, total, found } = steps.filter(isPictureCheck).at(-1)?.given ?? {};
-  if (!total) return null;
-  return (
-    <label class="bar">
-      <progress max={Number(total)} value={Number(checked)} />
-      {t("Pictures checked: {0} of {1}. Matches: {2}.", checked, total, found)}
-    </label>
-  );
-}
-
-function Evidence({ steps, reply }: { steps: StepOut[]; reply?: AskOut }) {
-  const shown = steps.filter((step, at) => !(isPictureCheck(step) && isPictureCheck(steps[at + 1])));
-  return (
-    <details>
-      <summary>
-        {t("How this was found")}
-        {reply && reply.answered_by !== "built-in" && t("; answered by {0}", reply.answered_by)}
-      </summary>
-      {reply && <p lang={reply.language}>{reply.coverage}</p>}
-      <ol lang="en">
-        {shown.map(({ did, came }, at) => (
-          <li key={at}>
-            {did.replaceAll("_", " ")}: {came}
-          </li>
-        ))}
-      </ol>
-    </details>
+    </>
   );
 }
 

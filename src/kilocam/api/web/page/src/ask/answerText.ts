@@ -6,7 +6,10 @@ export type AnswerText = { headline: string; doubt: string; details: string; sec
 const without = (text: string, parts: string[]): string =>
   parts.reduce((rest, part) => (part ? rest.replace(rest.includes(`${part} `) ? `${part} ` : part, "") : rest), text).trim();
 
-export function divideAnswer({ answer, headline = "", doubt = "", sections = [] }: AskOut): AnswerText {
+export function divideAnswer({ answer, headline = "", doubt = "", sections = [], statements, results }: AskOut): AnswerText {
+  // The rest of such a text repeats the statements and the results.
+  if (statements?.length) return { headline: "", doubt, details: "", sections: [] };
+  if (results?.length) return { headline, doubt, details: "", sections: [] };
   // The server has moved headline and doubt out of their sections in `answer`, but not in `sections`.
   const rest = without(answer, [headline, doubt, ...sections.map(({ text }) => without(text, [headline, doubt]))]);
   const ownText = ({ text, stories = [] }: SectionOut) =>

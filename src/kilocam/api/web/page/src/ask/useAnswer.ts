@@ -1,22 +1,12 @@
-// Asks the server, and remembers the plan for the next question.
+// Asks the server, as part of a conversation.
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { ask, event } from "../api";
-import { Card, card } from "../events/EventCard";
+import { AnswerState, Conversation, beginConversation, listConversations } from "./conversation";
 import { SearchInput } from "../events/SearchField";
-import { AskOut, Plan, StepOut } from "../operations";
-import { lastVisit } from "./lastVisit";
-import { noteSilent } from "../regions/silentRegions";
+import { Plan } from "../operations";
 import { setQuery } from "../route";
 import { useShared } from "../session";
 
-export type AnswerState = {
-  steps: StepOut[];
-  cards: Card[]; // the cited events, as far as they are still stored
-  reply?: AskOut;
-  plan?: Plan; // it stays while a change is answered, and after its refusal
-  trouble?: string;
-};
-const NO_ANSWER: AnswerState = { steps: [], cards: [] };
+const NO_ANSWER: AnswerState = { asked: { words: "" }, steps: [], cards: [] };
 
 /** A plan for the address, without its empty parts. */
 export const encodePlan = (plan?: Plan): string =>
@@ -31,40 +21,30 @@ export function decodePlan(text: string | null): Plan | undefined {
   }
 }
 
-async function loadCards({ citations }: AskOut): Promise<Card[]> {
-  const found = await Promise.allSettled(citations.map(({ event_id }) => event(event_id)));
-  return found.flatMap((each) => (each.status === "fulfilled" ? [card(each.value.id, each.value)] : []));
-}
-
-export function useAnswer(wanted: SearchInput, isInAddress = true): AnswerState {
+/** A conversation in the address outlasts its view. Another one ends with it. */
+export function useAnswer(wanted: SearchInput, isInAddress = true) {
   const { session } = useShared();
-  const [state, setState] = useState(NO_ANSWER);
-  const lastPlan = useRef<Plan>();
+  const current = useRef<Conversation>();
+  const [answers, setAnswers] = useState<AnswerState[]>([]);
   useLayoutEffect(() => {
-    const { words, asked, plan, previous = lastPlan.current } = wanted;
-    setState((before) => ({ ...NO_ANSWER, plan: plan && before.plan }));
-    if (!asked) return;
-    if (!plan && isInAddress) setQuery({ previous: encodePlan(previous) });
-    const controller = new AbortController();
-    const { signal } = controller;
-    const update = (change: (before: AnswerState) => Partial<AnswerState>) =>
-      signal.aborted || setState((before) => ({ ...before, ...change(before) }));
-    // The step `read` has the plan long before pictures are checked.
-    const addStep = (step: StepOut) =>
-      update(({ steps }) => ({
-        steps: [...steps, step],
-        ...(step.did === "read" && "intent" in step.given && { plan: step.given as Plan }),
-      }));
-    const question = plan ? { plan } : { question: words.trim(), previous };
-    ask({ ...question, last_visit: lastVisit(session) }, addStep, signal)
-      .then(async (reply) => {
-        lastPlan.current = reply.plan ?? previous;
-        noteSilent(reply.silent_regions ?? [], "/v1/ask"); // the headers of a stream come too early
-        const cards = await loadCards(reply);
-        update((before) => ({ reply, cards, plan: reply.plan ?? plan ?? before.plan }));
-      })
-      .catch((error: Error) => update(() => ({ trouble: error.message })));
-    return () => controller.abort();
+    const { conversation: id, words, asked } = wanted;
+    if (id !== undefined)
+      current.current = listConversations(session).find(
+        (each) => each.id === id && each.answers.some((answer) => answer.asked.words === words.trim()),
+      );
+    if (!asked) return setAnswers([]);
+    const isResumed = id !== undefined && !!current.current;
+    const conversation = (current.current ??= isInAddress ? beginConversation(session) : new Conversation(session));
+    conversation.onChange = () => setAnswers(conversation.answers);
+    if (isResumed) conversation.resume();
+    else conversation.ask(wanted);
+    conversation.onChange();
+    const { plan, previous } = conversation.answers.at(-1)!.asked;
+    if (isInAddress) setQuery({ previous: plan ? "" : encodePlan(previous), conversation: conversation.id });
+    return () => {
+      conversation.onChange = () => {};
+      if (!isInAddress) conversation.stop();
+    };
   }, [wanted]);
-  return state;
+  return { answer: answers.at(-1) ?? NO_ANSWER, earlier: answers.slice(0, -1), stop: () => current.current?.stop() };
 }

@@ -1,4 +1,5 @@
 // A bar for each hour, and the line of a usual day. They are elements of the page, so that each bar is a link.
+import { ComponentChildren } from "preact";
 import { ChartHourOut } from "../operations";
 import { Filters, addressOfHour } from "./filters";
 import { Series, describeState, formatCount, nameHours } from "./hours";
@@ -10,7 +11,7 @@ const STEPS: Record<string, number> = { ArrowLeft: -1, ArrowRight: 1 };
 export type Charted = { hours: ChartHourOut[]; series: Series[]; filters: Filters; silent: string };
 
 /** Round numbers from 0 to the first that is not below `highest`. */
-function gridValues(highest: number): number[] {
+export function gridValues(highest: number): number[] {
   const least = Math.max(1, highest / MAX_GRID_LINES);
   const power = 10 ** Math.floor(Math.log10(least));
   const step = [1, 2, 5, 10].map((each) => each * power).find((each) => each >= least)!;
@@ -34,39 +35,48 @@ const usualPath = (hours: ChartHourOut[], top: number): string =>
     )
     .join("");
 
+type Plot = { grid: number[]; children: ComponentChildren[]; line?: ComponentChildren };
+
+/** Scale and grid lines around some bars. In `line`, a bar is 1 wide and the plot 1 high. */
+export const BarPlot = ({ grid, children, line }: Plot) => (
+  <div class="hour-plot">
+    <div class="hour-scale" aria-hidden="true">
+      {grid.map((value) => (
+        <span key={value}>{formatCount(value)}</span>
+      ))}
+    </div>
+    <div class="hour-bars" onKeyDown={moveFocus}>
+      {children}
+      <svg viewBox={`0 0 ${children.length} 1`} preserveAspectRatio="none" aria-hidden="true">
+        <path d={grid.map((value) => `M0 ${value / grid.at(-1)!}H${children.length}`).join("")} />
+        {line}
+      </svg>
+    </div>
+  </div>
+);
+
 export function HourBars({ hours, series, filters, silent }: Charted) {
   const grid = gridValues(Math.max(2, ...hours.flatMap(({ count, usual }) => [count ?? 0, usual ?? 0])));
   const top = grid.at(-1)!;
   const names = nameHours(hours);
   return (
-    <div class="hour-plot">
-      <div class="hour-scale" aria-hidden="true">
-        {grid.map((value) => (
-          <span key={value}>{formatCount(value)}</span>
-        ))}
-      </div>
-      <div class="hour-bars" onKeyDown={moveFocus}>
-        {hours.map((hour, at) => (
-          <a
-            key={hour.start}
-            href={hour.state === "future" ? undefined : addressOfHour(filters, hour)}
-            tabIndex={at ? -1 : 0}
-            data-testid="hour"
-            data-state={hour.state}
-          >
-            {series.map(({ name, colour, count }) => (
-              <div key={name} style={{ height: `${(100 * count(hour)) / top}%`, backgroundColor: colour }} />
-            ))}
-            <small aria-hidden="true">{names[at]!.slice(0, 2)}</small>
-            <HourFacts name={names[at]!} {...{ hour, series, silent }} />
-          </a>
-        ))}
-        <svg viewBox={`0 0 ${hours.length} 1`} preserveAspectRatio="none" aria-hidden="true">
-          <path d={grid.map((value) => `M0 ${value / top}H${hours.length}`).join("")} />
-          <path class="usual" data-testid="usual" d={usualPath(hours, top)} />
-        </svg>
-      </div>
-    </div>
+    <BarPlot grid={grid} line={<path class="usual" data-testid="usual" d={usualPath(hours, top)} />}>
+      {hours.map((hour, at) => (
+        <a
+          key={hour.start}
+          href={hour.state === "future" ? undefined : addressOfHour(filters, hour)}
+          tabIndex={at ? -1 : 0}
+          data-testid="hour"
+          data-state={hour.state}
+        >
+          {series.map(({ name, colour, count }) => (
+            <div key={name} style={{ height: `${(100 * count(hour)) / top}%`, backgroundColor: colour }} />
+          ))}
+          <small aria-hidden="true">{names[at]!.slice(0, 2)}</small>
+          <HourFacts name={names[at]!} {...{ hour, series, silent }} />
+        </a>
+      ))}
+    </BarPlot>
   );
 }
 

@@ -8,6 +8,7 @@ import { ErasurePreview, ErasureResult, OperationStatus } from "../operations";
 import { FileProgress } from "../evidence/ExportFile";
 import { runOperation } from "../operations/runOperation";
 import { recountUnseen } from "../review/UnseenBadge";
+import { forgetConversations } from "../ask/conversation";
 import { reloadView, setQuery } from "../route";
 import { useShared } from "../session";
 import { closeDialog, openDialog, useFocusInDialog } from "../ui/Dialog";
@@ -29,6 +30,7 @@ export const EraseButton = ({ id }: { id: string }) => (
 
 /** Lists, answers, pictures and buffered video of the open view may hold what was erased. */
 function forgetErased(): void {
+  forgetConversations();
   if (location.hash.startsWith("#/camera/")) setQuery({ clip: "", erase: "", event: "" });
   if (!location.hash.startsWith("#/settings")) reloadView();
   recountUnseen();

@@ -49,7 +49,7 @@ export function card(id: string, shown: Shown, likeness: number | null = null): 
 export const eventIds = (card: Card): string[] => [card, ...card.beside].map(({ id }) => id);
 
 /** Speech, sounds and faults have no place in the picture. */
-const hasPlace = ({ box }: Card): boolean => box[2]! < 1 || box[3]! < 1;
+const hasPlace = ({ box }: Pick<Card, "box">): boolean => box[2]! < 1 || box[3]! < 1;
 
 /** A title without its camera, which is named beside it. The server's titles end with a word such as
  * "at" or "bei", and its name or id. */
@@ -194,7 +194,7 @@ function Actions({ card }: { card: Card }) {
   );
 }
 
-function Clip({ card, stop }: { card: Card; stop: () => void }) {
+export function Clip({ card, stop }: { card: Pick<Card, "box" | "clip_url">; stop: () => void }) {
   const video = useRef<HTMLVideoElement>(null);
   // With sound only because somebody asked for it; where it does not start, the controls do.
   useEffect(() => void video.current?.play().catch(() => undefined), []);

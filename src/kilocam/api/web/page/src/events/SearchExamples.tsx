@@ -1,12 +1,15 @@
 // What an empty search offers: sentences with the user's own cameras.
-import { Search } from "lucide-preact";
+import { MessagesSquare, Search } from "lucide-preact";
 import { EmptyState } from "../ui/EmptyState";
-import { useRegionCameras } from "../session";
+import { IconButton } from "../ui/IconButton";
+import { listConversations } from "../ask/conversation";
+import { useRegionCameras, useShared } from "../session";
 import { t } from "../i18n";
 
 export function SearchExamples() {
   const cameras = useRegionCameras();
   const [first, second = first] = cameras.map(({ name }) => name);
+  const [last] = listConversations(useShared().session);
   const examples = [
     first && t("person in red at {0}", first),
     second && t("how many people were at {0} today?", second),
@@ -26,6 +29,14 @@ export function SearchExamples() {
             ),
         )}
       </div>
+      {last && (
+        <IconButton
+          icon={MessagesSquare}
+          label={t("Back to the last conversation")}
+          href={`#/search?ask=${encodeURIComponent(last.answers.at(-1)!.asked.words)}&conversation=${last.id}`}
+          showLabel
+        />
+      )}
     </EmptyState>
   );
 }

@@ -12,6 +12,8 @@ export type SearchInput = {
   asked: boolean;
   plan?: Plan; // changed by its chips; it is asked in place of the words
   previous?: Plan; // of the answer before, from the address
+  replaces?: boolean; // the last question of the conversation
+  conversation?: string; // its id, from the address; empty: a new one; missing: the present one
   picture?: File;
 };
 export const EMPTY_INPUT: SearchInput = { words: "", asked: false };

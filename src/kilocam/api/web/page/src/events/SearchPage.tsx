@@ -4,11 +4,11 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { api } from "../api";
 import { AlertMe } from "../alerts/openAlert";
 import { AnalysisWarning } from "./AnalysisStatus";
-import { AnswerView } from "../ask/AnswerView";
 import { AskedEvent } from "./AskedEvent";
 import { Card, EventCard, eventIds } from "./EventCard";
 import { ClosestEvents, ModelHint, UncheckedEvents } from "./PictureMatches";
 import { EMPTY_INPUT, SearchInput } from "./SearchField";
+import { FollowUpField, Thread } from "../ask/Thread";
 import { EmptyState } from "../ui/EmptyState";
 import { IconButton } from "../ui/IconButton";
 import { KindFilters, NO_KIND } from "./KindFilters";
@@ -16,6 +16,7 @@ import { SearchExamples } from "./SearchExamples";
 import { SearchFilters } from "./SearchFilters";
 import { Thumbnail } from "./ImageSearch";
 import { Trouble } from "../ui/Form";
+import { isOpen } from "../ask/conversation";
 import { restoreScroll, setQuery } from "../route";
 import { useAnswer } from "../ask/useAnswer";
 import { useLoad } from "../ui/useLoad";
@@ -55,13 +56,13 @@ export function SearchPage({ query, wanted, want }: Given) {
   const offersKinds = !choice.like && !picture && !words;
   const isEmpty = offersKinds && !choice.kind;
   const isFiltered = !!(choice.class || choice.camera);
-  const answer = useAnswer(wanted);
+  const { answer, earlier, stop } = useAnswer(wanted);
   const { reply } = answer;
   // An answer cites only a few events, or fails. The search knows no changed chips, checked pictures,
   // corrected words or conditions.
-  const { intent, further, related, per } = reply?.plan ?? {};
+  const { intent, further, related, per } = (reply && answer.plan) ?? {};
   const isPlainFind = intent === "find" && reply?.answered_by === "built-in" && !(reply.read_as || further || related || per);
-  const alsoSearches = asked && !wanted.plan && (isPlainFind || !!answer.trouble);
+  const alsoSearches = asked && !wanted.plan && (isPlainFind || (!!answer.trouble && !earlier.length));
   const searched = !asked || alsoSearches ? words : "";
   const { list, trouble, playing, play, showMore } = useResults({ ...choice, picture, words: searched });
   const isCited = (card: Card) => eventIds(card).every((id) => answer.cards.some((each) => each.id === id));
@@ -70,8 +71,16 @@ export function SearchPage({ query, wanted, want }: Given) {
     .flatMap((card) => (card.id === choice.open ? [card, ...card.beside] : [card]));
   const showsSearch = !asked || !!cards.length || isFiltered;
   const closest = list?.answer?.pictures?.closest ?? [];
-  const [seen, markSeen] = useReviewed([...answer.cards, ...cards].flatMap(eventIds));
-  useLayoutEffect(restoreScroll, [!list && !reply]);
+  const [seen, markSeen] = useReviewed([answer, ...earlier, { cards }].flatMap((each) => each.cards).flatMap(eventIds));
+  useLayoutEffect(
+    () => restoreScroll(document.querySelector(".turn + .turn:last-child")),
+    [!list && !reply, earlier.length, !!earlier.length && isOpen(answer)],
+  );
+  const askQuestion = (words: string) => want({ words, asked: true });
+  const startAnew = () => {
+    want({ ...EMPTY_INPUT, conversation: "" });
+    document.querySelector<HTMLElement>("[role=search] input")!.focus();
+  };
 
   /** `place` tells apart the cards of an event that is shown twice. */
   const showCard = (card: Card, place = "") => (
@@ -87,7 +96,7 @@ export function SearchPage({ query, wanted, want }: Given) {
   );
 
   return (
-    <div class="search-page">
+    <div class={asked ? "search-page asked" : "search-page"}>
       {choice.like ? (
         <LikeEvent key={choice.like} id={choice.like} />
       ) : (
@@ -95,10 +104,9 @@ export function SearchPage({ query, wanted, want }: Given) {
       )}
       {picture && <LikePicture picture={picture} back={() => want(EMPTY_INPUT)} />}
       {asked && (
-        <AnswerView
-          {...{ answer, showCard }}
-          askPlan={(plan) => want({ ...wanted, plan })}
-          askQuestion={(words) => want({ words, asked: true })}
+        <Thread
+          {...{ answer, earlier, stop, showCard, askQuestion }}
+          askPlan={(plan) => want({ words: answer.asked.words, asked: true, plan, replaces: true })}
         />
       )}
       {alsoSearches && list?.answer && showsSearch && (
@@ -127,6 +135,7 @@ export function SearchPage({ query, wanted, want }: Given) {
           <button onClick={showMore}>{list.more.label}</button>
         </p>
       )}
+      {asked && <FollowUpField isBusy={isOpen(answer)} {...{ askQuestion, startAnew }} />}
     </div>
   );
 }

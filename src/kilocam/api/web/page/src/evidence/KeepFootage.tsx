@@ -5,6 +5,7 @@ import { closeDialog, openDialog } from "../ui/Dialog";
 import { Check, Field, Form, Values } from "../ui/Form";
 import {
   formatClock,
+  formatDate,
   formatDay,
   formatDuration,
   formatMinute,
@@ -21,34 +22,41 @@ import { t } from "../i18n";
 
 type Times = { from: number; to: number };
 type Wanted = Times & { cameras: string[]; event?: string };
-type Props = Wanted & { onChange?: (typed: Times) => void; onCancel: () => void };
+type Props = Wanted & { name?: string; further?: Wanted[]; onChange?: (typed: Times) => void; onCancel: () => void };
 
-export const keepFootage = (wanted: Wanted): void =>
-  openDialog(
-    t("Save a clip"),
-    <ClipForm {...wanted} to={Math.min(wanted.to, Date.now())} onCancel={closeDialog} />,
-  );
+export const keepFootage = (wanted: Wanted): void => keepClips(t("Save a clip"), "", [wanted]);
+
+export function keepClips(title: string, name: string, clips: Wanted[]): void {
+  const [first, ...further] = clips.map((clip) => ({ ...clip, to: Math.min(clip.to, Date.now()) }));
+  openDialog(title, <ClipForm {...first!} {...{ name, further }} onCancel={closeDialog} />);
+}
 
 /** No field needs to be filled in: a new case is named after camera and time. */
-export function ClipForm({ cameras, from, to, event, onChange, onCancel }: Props) {
+export function ClipForm({ cameras, from, to, event, name: proposed, further = [], onChange, onCancel }: Props) {
   const cases = useLoad(() => api("list_cases", {})).data?.items ?? [];
   const [id, setId] = useState("");
   const [status, setStatus] = useState<OperationStatus>();
   const shown = useRef<HTMLParagraphElement>(null);
-  const camera = [...useCameraName()(cameras[0]!)].slice(0, 40).join("");
+  const nameOf = useCameraName();
+  const camera = [...nameOf(cameras[0]!)].slice(0, 40).join("");
   const name = `${camera}, ${formatDay(from)} ${formatMinute(from)}`;
+  const saved = useRef({ id: "", count: 0 }).current; // after a failure, it goes on in the same case
   const save = async ({ text }: Values) => {
-    const typed = typedPeriod({ text }, { from, to });
-    const given = {
-      ...{ id, cameras, event },
-      name: id ? "" : text("name").trim() || name,
-      note: text("note"),
-      masked: !!text("masked"),
-      from: iso(typed.from),
-      to: iso(typed.to),
-    };
-    const saving = runOperation("keep_footage", given, (_, now) => setStatus(now));
-    const saved = await saving.finally(() => setStatus(undefined));
+    const first = { cameras, event, ...(further.length ? { from, to } : typedPeriod({ text }, { from, to })) };
+    for (const clip of [first, ...further].slice(saved.count)) {
+      const given = {
+        ...clip,
+        id: saved.id || id,
+        name: saved.id || id ? "" : text("name").trim() || name,
+        note: saved.count ? "" : text("note"),
+        masked: !!text("masked"),
+        from: iso(clip.from),
+        to: iso(clip.to),
+      };
+      const saving = runOperation("keep_footage", given, (_, now) => setStatus(now));
+      saved.id = String((await saving.finally(() => setStatus(undefined))).id);
+      saved.count++;
+    }
     if (shown.current) location.hash = `#/saved/${saved.id}`;
   };
   const cancel = (
@@ -59,8 +67,13 @@ export function ClipForm({ cameras, from, to, event, onChange, onCancel }: Props
   return (
     <Form submit={t("Save")} onSubmit={save} beside={cancel}>
       <p ref={shown}>
-        <b>{t("{0} to {1}", formatClock(from), formatClock(to))}</b>{" "}
-        <small>{formatDuration(to - from)}</small>
+        {[{ cameras, from, to }, ...further].map(({ cameras, from, to }, at) => (
+          <>
+            {at > 0 && <br />}
+            {proposed && `${nameOf(cameras[0]!)}, ${formatDate(from)}, `}
+            <b>{t("{0} to {1}", formatClock(from), formatClock(to))}</b> <small>{formatDuration(to - from)}</small>
+          </>
+        ))}
       </p>
       {!!cases.length && (
         <Field
@@ -70,10 +83,10 @@ export function ClipForm({ cameras, from, to, event, onChange, onCancel }: Props
           onValue={setId}
         />
       )}
-      {!id && <Field name="name" label={t("Name")} placeholder={name} />}
+      {!id && <Field name="name" label={t("Name")} initial={proposed} placeholder={name} />}
       <details open={onChange ? undefined : true}>
         <summary>{t("Times, note and masks")}</summary>
-        <PeriodFields {...{ from, to, onChange }} />
+        {!further.length && <PeriodFields {...{ from, to, onChange }} />}
         <Field name="note" label={t("Note")} type="lines" />
         <Check name="masked" label={t("Apply masks and blur, as for viewers")} />
       </details>

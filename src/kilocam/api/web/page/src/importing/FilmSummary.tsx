@@ -30,10 +30,10 @@ export function FilmSummary({ player: { id, jumps }, film }: { player: Player; f
   const inputOf = (words: string): SearchInput => ({ words, asked: true, plan: words ? undefined : summary });
   const [wanted, want] = useState(inputOf(""));
   const [typed, setTyped] = useState("");
-  const answer = useAnswer(wanted, false);
+  const { answer, stop } = useAnswer(wanted, false);
   useLayoutEffect(() => {
     const plan = !wanted.plan && answer.plan && !answer.reply?.refused && aboutFilm(answer.plan, summary);
-    if (plan) want({ ...wanted, plan });
+    if (plan) want({ ...wanted, plan, replaces: true });
   }, [answer.plan]);
   const ask = (words: string) => {
     setTyped(words);
@@ -59,8 +59,8 @@ export function FilmSummary({ player: { id, jumps }, film }: { player: Player; f
     () => (
       <AnswerView
         answer={wanted.words ? answer : { ...answer, plan: undefined, cards: [] }}
-        askPlan={(plan) => want(plan ? { ...wanted, plan } : inputOf(wanted.words))}
-        {...{ askQuestion: ask, showCard }}
+        askPlan={(plan) => want({ ...(plan ? { ...wanted, plan } : inputOf(wanted.words)), replaces: true })}
+        {...{ askQuestion: ask, showCard, stop }}
       />
     ),
     [answer],

@@ -4,6 +4,7 @@ import { Bell, CircleUser, ListChecks, LogOut, UserCog, UserPlus } from "lucide-
 import { api } from "../api";
 import { attempt } from "../ui/Dialog";
 import { chooseRegion } from "../regions/chosenRegion";
+import { forgetConversations } from "../ask/conversation";
 import { HealthStatus } from "../health/HealthStatus";
 import { IconButton } from "../ui/IconButton";
 import { Logo } from "../ui/Logo";
@@ -61,6 +62,7 @@ export function TopBar({ place, wanted, want, unseen, children }: Given) {
 async function signOut({ user }: SessionOut): Promise<void> {
   await api("sign_out", {});
   chooseRegion("");
+  forgetConversations();
   await turnPushOff().catch(() => undefined);
   if (user.startsWith("oidc-")) location.href = "/v1/session/oidc/end";
   else restart("#/");

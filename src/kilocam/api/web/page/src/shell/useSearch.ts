@@ -9,6 +9,7 @@ const searchOf = ({ query }: Route): SearchInput => ({
   asked: !!query.get("ask")?.trim(),
   plan: decodePlan(query.get("plan")),
   previous: decodePlan(query.get("previous")),
+  conversation: query.get("conversation") ?? "",
 });
 
 /** The search of the address; typing leads to the Search view. */
@@ -28,6 +29,7 @@ export function useSearch(route: Route): [SearchInput, (next: SearchInput) => vo
       ask: input.asked ? input.words : "",
       plan: encodePlan(input.plan),
       previous: "",
+      conversation: "",
       by: input.picture ? "picture" : "",
     });
   };
