@@ -5,7 +5,7 @@ import re
 from typing import Any
 
 STREAMED_PATHS = ("/v1/ask",)
-"""They may take an hour. Their streams have keepalives, so no timeout of a silent link ends them."""
+"""They may take an hour. Keepalives in their streams prevent timeouts of clients and proxies."""
 EVENT_STREAM = "text/event-stream"
 _OUTCOME = re.compile(rb"^event: (answer|problem)\ndata: (.*)\n\n", re.MULTILINE)
 

@@ -40,7 +40,7 @@ export function AnswerView(given: Props) {
   const askAgain = () => askPlan(reply ? plan : answer.asked.plan);
   const { headline, doubt, details, sections = [] } = (reply && divideAnswer(reply)) ?? {};
   const [results, otherResults] = reply ? divideResults(reply) : [];
-  const showResults = (shown = results) => shown?.map((each) => <ResultCard key={each.handle} result={each} lang={reply!.language} />);
+  const showResults = (shown = results) => shown?.map((each) => <ResultCard key={each.handle} result={each} reply={reply!} />);
   // There the further sentences are the answer, or say what to do.
   const isWhole =
     ["alert", "coverage", "cameras"].includes(plan?.intent ?? "") || (reply?.refused && !suggestions.length && !cards.length);

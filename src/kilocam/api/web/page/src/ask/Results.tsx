@@ -99,9 +99,11 @@ function Source({ handle, results }: { handle: string; results: ToolResult[] }) 
   );
 }
 
-export function ResultCard({ result, lang }: { result: ToolResult; lang?: string }) {
+export function ResultCard({ result, reply: { language: lang, statements } }: { result: ToolResult; reply: AskOut }) {
   const { handle, tool, text, chips = [], footage = [], counts = [], grouped_by: grouping, read_by: model, proposal } = result;
   const [name, Icon] = TOOLS[tool]!;
+  // Such a text only lists the bars or the pictures.
+  const isRepeated = statements?.length && ["find", "count", "similar"].includes(tool) && (counts.length || footage.length);
   return (
     <div class="result" role="group" aria-label={name} tabIndex={-1} data-handle={handle} data-testid="result">
       <div class="bar">
@@ -119,10 +121,12 @@ export function ResultCard({ result, lang }: { result: ToolResult; lang?: string
           );
         })}
       </div>
-      <p class="lines" lang={lang}>
-        {text}
-        {model && <Reading model={model} />}
-      </p>
+      {!isRepeated && (
+        <p class="lines" lang={lang}>
+          {text}
+        </p>
+      )}
+      {model && <Reading model={model} />}
       {!!counts.length && <CountChart counts={counts} isRanking={grouping === "camera" || grouping === "class"} />}
       {!!footage.length && <Pictures footage={footage} lang={lang} />}
       {proposal && <ProposalButton {...proposal} />}
