@@ -20,7 +20,10 @@ HOLD_ANSWER = """() => {
     window.fetch = async (url, options) => {
         if (url !== "/v1/ask") return real(url, options);
         window.fetch = real;
-        const start = stream => { window.tell = text => stream.enqueue(text); };
+        const start = stream => {
+            window.tell = text => stream.enqueue(text);
+            window.cut = () => stream.error(new TypeError());
+        };
         return new Response(new ReadableStream({ start }).pipeThrough(new TextEncoderStream()));
     };
 }"""

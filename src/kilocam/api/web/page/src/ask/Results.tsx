@@ -31,7 +31,8 @@ const WHOLE_PICTURE = [0, 0, 1, 1];
 
 const linkTo = ({ event_id: id = "", camera, start }: FootageRow): string => linkToEvent({ id, camera, start });
 
-/** The results that the statements rest on, and the others. Each picture appears once, the cited ones first. */
+/** The proposals and the results that the statements rest on; and the others. Each picture appears once, the
+ * cited ones first. A chart has only these. */
 export function divideResults({ statements = [], results = [] }: AskOut): [ToolResult[], ToolResult[]] {
   const cited = [...new Set(statements.flatMap(({ handles }) => handles))];
   const sources = cited.map(
@@ -39,13 +40,14 @@ export function divideResults({ statements = [], results = [] }: AskOut): [ToolR
   );
   const isMain = (result: ToolResult) => !statements.length || !!result.proposal || sources.includes(result);
   const shown = new Set<string>();
-  const arrange = ({ footage = [], ...result }: ToolResult) => ({
-    ...result,
-    footage: [...cited.flatMap((handle) => footage.filter((row) => row.handle === handle)), ...footage].filter(
-      (row) => OWN_MEDIA.test(row.snapshot_url) && OWN_MEDIA.test(row.clip_url) && !shown.has(row.handle) && shown.add(row.handle),
-    ),
-  });
-  return [results.filter(isMain).map(arrange), results.filter((each) => !isMain(each)).map(arrange)];
+  const isNew = ({ handle, snapshot_url, clip_url }: FootageRow) =>
+    OWN_MEDIA.test(snapshot_url) && OWN_MEDIA.test(clip_url) && !shown.has(handle) && shown.add(handle);
+  const arrange = ({ footage = [], ...result }: ToolResult) => {
+    const citedRows = cited.flatMap((handle) => footage.filter((row) => row.handle === handle));
+    return { ...result, footage: [...citedRows, ...(result.counts?.length ? [] : footage)].filter(isNew) };
+  };
+  const ordered = [...results].sort((a, b) => Number(!a.proposal) - Number(!b.proposal));
+  return [ordered.filter(isMain).map(arrange), ordered.filter((each) => !isMain(each)).map(arrange)];
 }
 
 const findRow = (results: ToolResult[], handle: string): FootageRow | undefined =>
@@ -127,7 +129,7 @@ export function ResultCard({ result, reply: { language: lang, statements } }: { 
         </p>
       )}
       {model && <Reading model={model} />}
-      {!!counts.length && <CountChart counts={counts} isRanking={grouping === "camera" || grouping === "class"} />}
+      {!!counts.length && <CountChart {...{ counts, grouping }} />}
       {!!footage.length && <Pictures footage={footage} lang={lang} />}
       {proposal && <ProposalButton {...proposal} />}
     </div>
@@ -176,10 +178,8 @@ function FootageCard({ row, lang, playing, play }: Playable) {
       <footer>
         <a href={linkTo(row)}>
           <strong>{formatWhen(Date.parse(row.start))}</strong>
-          <span class="dim separator"> · </span>
-          <span class="dim">{useCameraName()(row.camera)}</span>
         </a>
-        <bdi lang={lang} title={row.text}>
+        <bdi class="dim" lang={lang}>
           {row.text}
         </bdi>
       </footer>

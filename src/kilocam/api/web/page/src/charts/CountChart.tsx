@@ -1,16 +1,18 @@
 // The counts of an answer: columns over time, or a row for each camera or class.
-import { t } from "../i18n";
+import { formatDate, formatDay, midnight } from "../format";
+import { language, t } from "../i18n";
 import { CountRow } from "../operations";
 import { PHONE, useMedia } from "../ui/useMedia";
 import { BarPlot, gridValues } from "./HourBars";
 import { formatCount } from "./hours";
 import "./charts.css";
 
-export function CountChart({ counts, isRanking }: { counts: CountRow[]; isRanking: boolean }) {
+export function CountChart({ counts, grouping }: { counts: CountRow[]; grouping?: string }) {
+  const isRanking = grouping === "camera" || grouping === "class";
   const highest = Math.max(1, ...counts.map(({ count }) => count ?? 0));
   return (
     <div class="count-chart" data-testid="count-chart">
-      {isRanking ? <Rows {...{ counts, highest }} /> : <Columns {...{ counts, highest }} />}
+      {isRanking ? <Rows {...{ counts, highest }} /> : <Columns {...{ counts, highest, grouping }} />}
       {!isRanking && counts.some(({ count }) => count === null) && (
         <p class="hour-legend">
           <span>
@@ -26,9 +28,21 @@ type Given = { counts: CountRow[]; highest: number };
 
 const nameCount = (count: number | null): string => (count === null ? t("Not recorded") : formatCount(count));
 
-function Columns({ counts, highest }: Given) {
+/** `Mon 28`, or `28 Dec` in a long chart, for a label with a date or the name of a recent day. */
+function shortenDay(label: string, isLong: boolean): string {
+  const recent = [Date.now(), midnight(Date.now()) - 1].find((time) => formatDate(time).toLowerCase() === label.toLowerCase());
+  const day = new Date(recent ? formatDay(recent) : (/\d{4}-\d\d-\d\d/.exec(label)?.[0] ?? NaN));
+  if (isNaN(day.getTime())) return label;
+  const name = day.toLocaleDateString(language, { [isLong ? "month" : "weekday"]: "short", timeZone: "UTC" });
+  return isLong ? `${day.getUTCDate()} ${name}` : `${name} ${day.getUTCDate()}`;
+}
+
+function Columns({ counts, highest, grouping }: Given & { grouping?: string }) {
   const grid = gridValues(highest);
-  const labelStep = Math.ceil(counts.length / (useMedia(PHONE) ? 7 : 12));
+  const isPhone = useMedia(PHONE);
+  const labelStep = Math.ceil(counts.length / (isPhone ? 8 : 16));
+  const shorten = (label: string) =>
+    grouping === "day" ? shortenDay(label, counts.length > 15) : grouping === "weekday" && isPhone ? label.slice(0, 3) : label;
   return (
     <BarPlot grid={grid}>
       {counts.map(({ label, count }, at) => (
@@ -36,7 +50,7 @@ function Columns({ counts, highest }: Given) {
           <div style={{ height: `${(100 * (count ?? 0)) / grid.at(-1)!}%` }} data-highest={count === highest}>
             {count !== null && (labelStep <= 2 || count === highest) && <b>{formatCount(count)}</b>}
           </div>
-          {at % labelStep === 0 && <small style={{ width: `${100 * labelStep}%` }}>{label}</small>}
+          {at % labelStep === 0 && <small style={{ width: `${100 * labelStep}%` }}>{shorten(label)}</small>}
         </span>
       ))}
     </BarPlot>
