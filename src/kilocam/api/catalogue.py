@@ -108,7 +108,7 @@ class _Terms:
 
     name: str
     summary: str
-    method: str = "GET"
+    method: str
     path: str
     needs: Role
     reach: Reach = Reach.TENANT

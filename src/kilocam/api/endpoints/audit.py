@@ -78,6 +78,7 @@ class AuditEndpoints(EndpointSet):
     @endpoint(
         name="list_audit_entries",
         summary="List views, exports and changes, with authors.",
+        method="GET",
         path="/v1/audit",
         needs=Role.ADMIN,
     )
@@ -92,6 +93,7 @@ class AuditEndpoints(EndpointSet):
     @endpoint(
         name="export_audit_entries",
         summary="Get the audit log as a CSV file.",
+        method="GET",
         path="/v1/audit.csv",
         needs=Role.ADMIN,
         media_type="text/csv",

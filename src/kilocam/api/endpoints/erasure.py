@@ -57,6 +57,7 @@ class ErasureEndpoints(EndpointSet):
     @endpoint(
         name="preview_event_erasure",
         summary="Show what the erasure of an event would delete.",
+        method="GET",
         path="/v1/events/{id}/erasure",
         needs=Role.ADMIN,
         takes=EventToErase,
@@ -64,6 +65,7 @@ class ErasureEndpoints(EndpointSet):
     @endpoint(
         name="preview_footage_erasure",
         summary="Show what the erasure of a time would delete.",
+        method="GET",
         path="/v1/cameras/{id}/erasure",
         needs=Role.ADMIN,
         reach=Reach.CAMERA,

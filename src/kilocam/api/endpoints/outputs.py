@@ -75,6 +75,7 @@ class OutputStateEndpoints(EndpointSet):
     @endpoint(
         name="list_streams",
         summary="List outputs with their state.",
+        method="GET",
         path="/v1/streams",
         needs=Role.ADMIN,
     )
@@ -86,6 +87,7 @@ class OutputStateEndpoints(EndpointSet):
     @endpoint(
         name="list_letters",
         summary="List events that the receiver of an output refused, newest first.",
+        method="GET",
         path="/v1/streams/{name}/letters",
         needs=Role.ADMIN,
     )
@@ -121,6 +123,7 @@ class OutputSettingEndpoints(EndpointSet):
     @endpoint(
         name="list_outputs",
         summary="List outputs with their settings and their state.",
+        method="GET",
         path="/v1/outputs",
         needs=Role.ADMIN,
     )

@@ -87,6 +87,7 @@ class RetentionEndpoints(EndpointSet):
     @endpoint(
         name="get_retention",
         summary="Get how many days of footage fit, and warnings; works without the database.",
+        method="GET",
         path="/v1/retention",
         needs=Role.OPERATOR,
     )
@@ -97,6 +98,7 @@ class RetentionEndpoints(EndpointSet):
     @endpoint(
         name="list_retention_rules",
         summary="List the retention rules of groups and cameras.",
+        method="GET",
         path="/v1/retention/rules",
         needs=Role.OPERATOR,
     )
@@ -158,6 +160,7 @@ class DefaultRetentionEndpoints(EndpointSet):
     @endpoint(
         name="get_default_retention",
         summary="Get the default retention and the size limit.",
+        method="GET",
         path="/v1/retention/default",
         needs=Role.OPERATOR,
     )
@@ -168,6 +171,7 @@ class DefaultRetentionEndpoints(EndpointSet):
     @endpoint(
         name="forecast_default_retention",
         summary="Get how many days would fit with another default or size limit.",
+        method="GET",
         path="/v1/retention/default/forecast",
         needs=Role.OPERATOR,
     )

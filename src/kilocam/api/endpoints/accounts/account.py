@@ -79,6 +79,7 @@ class AccountEndpoints(EndpointSet):
     @endpoint(
         name="get_account",
         summary="Get your own user.",
+        method="GET",
         path="/v1/account",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

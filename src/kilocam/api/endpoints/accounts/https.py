@@ -49,6 +49,7 @@ class HttpsEndpoints(EndpointSet):
     @endpoint(
         name="get_https",
         summary="Get the address at which phones reach the web UI.",
+        method="GET",
         path="/v1/https",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -93,6 +94,7 @@ class HttpsEndpoints(EndpointSet):
     @endpoint(
         name="get_certificate",
         summary="Get the self-signed certificate for a device.",
+        method="GET",
         path="/v1/https/kilocam.crt",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

@@ -39,6 +39,7 @@ class SiteListEndpoints(EndpointSet):
     @endpoint(
         name="list_sites",
         summary="List the sites and regions whose cameras you see.",
+        method="GET",
         path="/v1/sites",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

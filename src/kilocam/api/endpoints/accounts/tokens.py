@@ -94,6 +94,7 @@ class TokenEndpoints(EndpointSet):
     @endpoint(
         name="list_tokens",
         summary="List the API tokens of a tenant, also revoked ones.",
+        method="GET",
         path="/v1/tokens",
         needs=Role.ADMIN,
         in_system=True,

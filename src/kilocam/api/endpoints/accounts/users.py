@@ -89,7 +89,13 @@ class UserEndpoints(EndpointSet):
     inbox: Inbox
     cases: CaseStore
 
-    @endpoint(name="list_users", summary="List the users.", path="/v1/users", needs=Role.ADMIN)
+    @endpoint(
+        name="list_users",
+        summary="List the users.",
+        method="GET",
+        path="/v1/users",
+        needs=Role.ADMIN,
+    )
     async def list(self, caller: Caller, _given: Nothing) -> UserList:
         """All users."""
         users = sorted(self.users.users(caller.tenant).values(), key=lambda e: e.name.casefold())

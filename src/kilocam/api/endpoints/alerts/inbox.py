@@ -118,6 +118,7 @@ class InboxEndpoints(EndpointSet):
     @endpoint(
         name="list_notifications",
         summary="List your notifications.",
+        method="GET",
         path="/v1/notifications",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -168,6 +169,7 @@ class InboxEndpoints(EndpointSet):
     @endpoint(
         name="get_push_key",
         summary="Get the key for web push.",
+        method="GET",
         path="/v1/push",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -210,6 +212,7 @@ class InboxEndpoints(EndpointSet):
     @endpoint(
         name="list_reviewed",
         summary="Find out which of some events you have reviewed.",
+        method="GET",
         path="/v1/reviewed",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

@@ -36,6 +36,7 @@ class MutedCameraEndpoints(EndpointSet):
     @endpoint(
         name="list_muted_cameras",
         summary="List the cameras whose notifications are off.",
+        method="GET",
         path="/v1/muted-cameras",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

@@ -119,6 +119,7 @@ class NotificationRuleEndpoints(EndpointSet):
     @endpoint(
         name="list_notification_rules",
         summary="List notification rules, and get the mode.",
+        method="GET",
         path="/v1/notification-rules",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -185,6 +186,7 @@ class NotificationRuleEndpoints(EndpointSet):
     @endpoint(
         name="list_zones",
         summary="List the zones that notification rules can name.",
+        method="GET",
         path="/v1/zones",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -239,6 +241,7 @@ class ConditionChoiceEndpoints(EndpointSet):
     @endpoint(
         name="list_condition_choices",
         summary="List the sounds and names that an alert can have.",
+        method="GET",
         path="/v1/conditions/choices",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

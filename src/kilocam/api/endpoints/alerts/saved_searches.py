@@ -182,6 +182,7 @@ class SavedSearchEndpoints(EndpointSet):
     @endpoint(
         name="list_searches",
         summary="List saved searches.",
+        method="GET",
         path="/v1/searches",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -207,6 +208,7 @@ class SavedSearchEndpoints(EndpointSet):
     @endpoint(
         name="list_alerts",
         summary="List the alerts of saved searches.",
+        method="GET",
         path="/v1/alerts",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

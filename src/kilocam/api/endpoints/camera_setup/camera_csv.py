@@ -34,6 +34,7 @@ class CameraCsvEndpoints(EndpointSet):
     @endpoint(
         name="export_cameras",
         summary="Get all cameras as CSV, without passwords.",
+        method="GET",
         path="/v1/cameras.csv",
         needs=Role.OPERATOR,
         media_type="text/csv",

@@ -148,6 +148,7 @@ class CameraSetupEndpoints(EndpointSet):
     @endpoint(
         name="list_brands",
         summary="List the brands of cameras with known addresses.",
+        method="GET",
         path="/v1/brands",
         needs=Role.OPERATOR,
     )
@@ -242,6 +243,7 @@ class CameraSetupEndpoints(EndpointSet):
     @endpoint(
         name="get_storage",
         summary="Get the default retention and the space for footage.",
+        method="GET",
         path="/v1/storage",
         needs=Role.OPERATOR,
     )

@@ -70,6 +70,7 @@ class CameraCardEndpoints(EndpointSet):
     @endpoint(
         name="get_card",
         summary="Get the gaps that were filled from a camera's SD card.",
+        method="GET",
         path="/v1/cameras/{id}/card",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,

@@ -97,6 +97,7 @@ class CameraControlEndpoints(EndpointSet):
     @endpoint(
         name="get_controls",
         summary="Find out whether a camera can turn, zoom and talk.",
+        method="GET",
         path="/v1/cameras/{id}/controls",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
@@ -158,6 +159,7 @@ class CameraControlEndpoints(EndpointSet):
     @endpoint(
         name="list_presets",
         summary="List the positions that a camera has stored.",
+        method="GET",
         path="/v1/cameras/{id}/presets",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,

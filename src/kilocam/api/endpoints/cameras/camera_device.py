@@ -59,6 +59,7 @@ class CameraDeviceEndpoints(EndpointSet):
     @endpoint(
         name="get_device",
         summary="Get a camera's ONVIF device: model, clock and detections.",
+        method="GET",
         path="/v1/cameras/{id}/device",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,

@@ -184,6 +184,7 @@ class CameraEndpoints(EndpointSet):
     @endpoint(
         name="list_cameras",
         summary="List the cameras with their state.",
+        method="GET",
         path="/v1/cameras",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -216,6 +217,7 @@ class CameraEndpoints(EndpointSet):
     @endpoint(
         name="get_status",
         summary="Get the state of all recorded cameras; works without the database.",
+        method="GET",
         path="/v1/status",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -238,6 +240,7 @@ class CameraEndpoints(EndpointSet):
     @endpoint(
         name="get_camera",
         summary="Get the settings and the state of a camera.",
+        method="GET",
         path="/v1/cameras/{id}",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
@@ -251,6 +254,7 @@ class CameraEndpoints(EndpointSet):
     @endpoint(
         name="get_pipeline",
         summary="Get the GStreamer pipeline of a camera as a graph.",
+        method="GET",
         path="/v1/cameras/{id}/pipeline",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,

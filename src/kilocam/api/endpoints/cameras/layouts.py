@@ -84,6 +84,7 @@ class LayoutEndpoints(EndpointSet):
     @endpoint(
         name="list_layouts",
         summary="List shared layouts and your own.",
+        method="GET",
         path="/v1/layouts",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -158,6 +159,7 @@ class LayoutEndpoints(EndpointSet):
     @endpoint(
         name="get_plan",
         summary="Get the site plan of a layout.",
+        method="GET",
         path="/v1/layouts/{id}/plan",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

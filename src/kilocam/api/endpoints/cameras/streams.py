@@ -74,6 +74,7 @@ class StreamEndpoints(EndpointSet):
     @endpoint(
         name="get_streams",
         summary="List the main and the sub stream of a camera with their size and cost.",
+        method="GET",
         path="/v1/cameras/{id}/streams",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,

@@ -57,6 +57,7 @@ class CaseEndpoints(EndpointSet):
     @endpoint(
         name="list_cases",
         summary="List cases with their kept clips, events and notes.",
+        method="GET",
         path="/v1/cases",
         needs=Role.OPERATOR,
         reach=Reach.PERMITTED,
@@ -104,6 +105,7 @@ class CaseEndpoints(EndpointSet):
     @endpoint(
         name="get_kept_clip",
         summary="Get a kept clip as an MP4 file.",
+        method="GET",
         path="/v1/cases/{id}/clips/{clip}",
         needs=Role.OPERATOR,
         reach=Reach.PERMITTED,
@@ -119,6 +121,7 @@ class CaseEndpoints(EndpointSet):
     @endpoint(
         name="get_kept_picture",
         summary="Get a picture of a kept clip.",
+        method="GET",
         path="/v1/cases/{id}/clips/{clip}/picture.jpg",
         needs=Role.OPERATOR,
         reach=Reach.PERMITTED,
@@ -142,6 +145,7 @@ class CaseEndpoints(EndpointSet):
     @endpoint(
         name="export_case",
         summary="Get a case as a signed ZIP with a report and a verifier.",
+        method="GET",
         path="/v1/cases/{id}/export",
         needs=Role.OPERATOR,
         reach=Reach.PERMITTED,

@@ -85,6 +85,7 @@ class EventAddressEndpoints(EndpointSet):
     @endpoint(
         name="list_event_addresses",
         summary="List the event addresses, without their secrets.",
+        method="GET",
         path="/v1/event-addresses",
         needs=Role.ADMIN,
     )

@@ -38,6 +38,7 @@ class EventClasses(EndpointSet):
     @endpoint(
         name="list_event_classes",
         summary="List the classes of events from outside.",
+        method="GET",
         path="/v1/event-classes",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

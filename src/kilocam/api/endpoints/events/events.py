@@ -184,6 +184,7 @@ class EventEndpoints(EndpointSet):
     @endpoint(
         name="list_events",
         summary="List events, newest first.",
+        method="GET",
         path="/v1/events",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -245,6 +246,7 @@ class EventEndpoints(EndpointSet):
     @endpoint(
         name="poll_events",
         summary="Get events that changed since a cursor; waits for new ones (long polling).",
+        method="GET",
         path="/v1/events/poll",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -266,6 +268,7 @@ class EventEndpoints(EndpointSet):
     @endpoint(
         name="get_event",
         summary="Get an event with the track of its object.",
+        method="GET",
         path="/v1/events/{id}",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

@@ -171,6 +171,7 @@ class PlateListEndpoints(EndpointSet):
     @endpoint(
         name="list_plate_lists",
         summary="List the lists of known number plates.",
+        method="GET",
         path="/v1/plate-lists",
         needs=Role.OPERATOR,
     )
@@ -186,6 +187,7 @@ class PlateListEndpoints(EndpointSet):
     @endpoint(
         name="get_plate_list",
         summary="Get the plates and names of a list.",
+        method="GET",
         path="/v1/plate-lists/{id}",
         needs=Role.OPERATOR,
     )

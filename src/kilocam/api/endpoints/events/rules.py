@@ -229,6 +229,7 @@ class RuleEndpoints(EndpointSet):
     @endpoint(
         name="list_rules",
         summary="List the lines, zones, masks and other rules of a camera.",
+        method="GET",
         path="/v1/cameras/{id}/rules",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
@@ -244,6 +245,7 @@ class RuleEndpoints(EndpointSet):
     @endpoint(
         name="get_rule",
         summary="Get a rule of a camera.",
+        method="GET",
         path="/v1/cameras/{id}/rules/{name}",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
@@ -306,6 +308,7 @@ class RuleEndpoints(EndpointSet):
     @endpoint(
         name="list_hits",
         summary="List the results of a camera's rules, newest first.",
+        method="GET",
         path="/v1/cameras/{id}/hits",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
@@ -332,6 +335,7 @@ class RuleEndpoints(EndpointSet):
     @endpoint(
         name="count_hits",
         summary="Count the results of a camera's rules by direction and class.",
+        method="GET",
         path="/v1/cameras/{id}/counts",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,

@@ -29,6 +29,7 @@ class ExportEndpoints(EndpointSet):
     @endpoint(
         name="get_export",
         summary="Get the file that an export has made.",
+        method="GET",
         path="/v1/operations/{id}/file",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

@@ -39,6 +39,7 @@ class FetchEndpoints(EndpointSet):
     @endpoint(
         name="get_fetch",
         summary="Get the progress of a fetch of footage from a site.",
+        method="GET",
         path="/v1/fetches/{id}",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

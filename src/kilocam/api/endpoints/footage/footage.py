@@ -159,6 +159,7 @@ class FootageEndpoints(EndpointSet):
     @endpoint(
         name="get_footage",
         summary="List the recorded ranges of a camera, and its gaps with their causes.",
+        method="GET",
         path="/v1/cameras/{id}/footage",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
@@ -184,6 +185,7 @@ class FootageEndpoints(EndpointSet):
     @endpoint(
         name="get_playlist",
         summary="Get an HLS playlist of a range.",
+        method="GET",
         path="/v1/cameras/{id}/hls/index.m3u8",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
@@ -214,6 +216,7 @@ class FootageEndpoints(EndpointSet):
     @endpoint(
         name="get_snapshot",
         summary="Get the picture of a camera at a moment (JPEG).",
+        method="GET",
         path="/v1/cameras/{id}/snapshot.jpg",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
@@ -266,6 +269,7 @@ class FootageEndpoints(EndpointSet):
     @endpoint(
         name="get_clip",
         summary="Get a range as an MP4 file.",
+        method="GET",
         path="/v1/cameras/{id}/clip.mp4",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
@@ -305,6 +309,7 @@ class FootageEndpoints(EndpointSet):
     @endpoint(
         name="get_timelapse",
         summary="Get a time-lapse of up to 31 days as an MP4 file without sound.",
+        method="GET",
         path="/v1/cameras/{id}/timelapse.mp4",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,

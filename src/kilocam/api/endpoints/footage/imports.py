@@ -77,6 +77,7 @@ class UploadEndpoints(EndpointSet):
     @endpoint(
         name="get_upload_limits",
         summary="Get the largest size of a video file to import.",
+        method="GET",
         path="/v1/uploads/limits",
         needs=Role.ADMIN,
     )

@@ -116,6 +116,7 @@ class HealthEndpoints(EndpointSet):
     @endpoint(
         name="get_health",
         summary="Get what is wrong and since when; works without the database.",
+        method="GET",
         path="/v1/health",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -145,6 +146,7 @@ class HealthEndpoints(EndpointSet):
     @endpoint(
         name="list_problem_kinds",
         summary="List the kinds of problems that alerts can name.",
+        method="GET",
         path="/v1/problem-kinds",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

@@ -86,6 +86,7 @@ class WallEndpoints(EndpointSet):
     @endpoint(
         name="get_still",
         summary="Get the last key frame of a camera, also of an offline one.",
+        method="GET",
         path="/v1/cameras/{id}/still.jpg",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,
@@ -133,6 +134,7 @@ class WallEndpoints(EndpointSet):
     @endpoint(
         name="list_active_cameras",
         summary="List the cameras in which an object moves now.",
+        method="GET",
         path="/v1/active-cameras",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

@@ -69,6 +69,7 @@ class FaceSettingEndpoints(EndpointSet):
     @endpoint(
         name="get_face_settings",
         summary="Get the cameras that recognise faces, and the notice.",
+        method="GET",
         path="/v1/faces",
         needs=Role.OPERATOR,
     )

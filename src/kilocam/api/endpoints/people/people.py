@@ -121,6 +121,7 @@ class PeopleEndpoints(EndpointSet):
     @endpoint(
         name="list_people",
         summary="List the people who are known by their faces.",
+        method="GET",
         path="/v1/people",
         needs=Role.OPERATOR,
     )
@@ -217,6 +218,7 @@ class PeopleEndpoints(EndpointSet):
     @endpoint(
         name="get_person_photo",
         summary="Get a photo of a known person.",
+        method="GET",
         path="/v1/people/{id}/photos/{photo_id}",
         needs=Role.OPERATOR,
         media_type="image/jpeg",

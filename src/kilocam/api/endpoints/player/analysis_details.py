@@ -91,6 +91,7 @@ class AnalysisDetailEndpoints(EndpointSet):
     @endpoint(
         name="get_analysis_details",
         summary="Get the tracks, motion and boxes of a moment, and why no event opened.",
+        method="GET",
         path="/v1/cameras/{id}/analysis",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,

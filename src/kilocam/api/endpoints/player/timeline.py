@@ -133,6 +133,7 @@ class TimelineEndpoints(EndpointSet):
     @endpoint(
         name="get_timeline",
         summary="Get the events of some cameras as marks for a timeline.",
+        method="GET",
         path="/v1/timeline",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -154,6 +155,7 @@ class TimelineEndpoints(EndpointSet):
     @endpoint(
         name="get_adjacent_event",
         summary="Get the next or previous event of some cameras.",
+        method="GET",
         path="/v1/timeline/adjacent",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -174,6 +176,7 @@ class TimelineEndpoints(EndpointSet):
     @endpoint(
         name="search_area",
         summary="List the objects that passed a part of the picture.",
+        method="GET",
         path="/v1/cameras/{id}/passages",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,

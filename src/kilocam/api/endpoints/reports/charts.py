@@ -106,6 +106,7 @@ class ChartEndpoints(EndpointSet):
     @endpoint(
         name="count_by_hour",
         summary="Count a day's events by hour, beside a usual day.",
+        method="GET",
         path="/v1/charts/hours",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -120,6 +121,7 @@ class ChartEndpoints(EndpointSet):
     @endpoint(
         name="export_counts",
         summary="Get a day's counts by hour as CSV.",
+        method="GET",
         path="/v1/charts/hours.csv",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -141,6 +143,7 @@ class ChartEndpoints(EndpointSet):
     @endpoint(
         name="get_heat_map",
         summary="Count a day's tracks in each part of a camera's picture.",
+        method="GET",
         path="/v1/cameras/{id}/heat-map",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,

@@ -135,6 +135,7 @@ class CorrectionEndpoints(EndpointSet):
     @endpoint(
         name="list_corrections",
         summary="List the corrections of a camera, newest first.",
+        method="GET",
         path=_PATH,
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
@@ -150,6 +151,7 @@ class CorrectionEndpoints(EndpointSet):
     @endpoint(
         name="get_correction_picture",
         summary="Get the picture of a corrected object.",
+        method="GET",
         path=_PATH + "/{event_id}/picture.jpg",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,

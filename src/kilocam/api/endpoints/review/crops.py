@@ -44,6 +44,7 @@ class CropEndpoints(EndpointSet):
     @endpoint(
         name="get_crop",
         summary="Get a part of a past picture, up to 640 pixels wide; cached.",
+        method="GET",
         path="/v1/cameras/{id}/crop.jpg",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,

@@ -75,6 +75,7 @@ class IgnoredAreaEndpoints(EndpointSet):
     @endpoint(
         name="list_ignored_areas",
         summary="List the areas of a camera that detection ignores.",
+        method="GET",
         path=_PATH,
         needs=Role.VIEWER,
         reach=Reach.CAMERA,

@@ -42,6 +42,7 @@ class IncidentEndpoints(EndpointSet):
     @endpoint(
         name="list_incidents",
         summary="List incidents: events that belong together.",
+        method="GET",
         path="/v1/incidents",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -63,6 +64,7 @@ class IncidentEndpoints(EndpointSet):
     @endpoint(
         name="count_incidents",
         summary="Count incidents, up to 99.",
+        method="GET",
         path="/v1/incidents/count",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -78,6 +80,7 @@ class IncidentEndpoints(EndpointSet):
     @endpoint(
         name="list_incident_days",
         summary="List the days that have incidents.",
+        method="GET",
         path="/v1/incidents/days",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -92,6 +95,7 @@ class IncidentEndpoints(EndpointSet):
     @endpoint(
         name="list_incident_events",
         summary="List the events of an incident.",
+        method="GET",
         path="/v1/incidents/events",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -106,6 +110,7 @@ class IncidentEndpoints(EndpointSet):
     @endpoint(
         name="get_review_notes",
         summary="Get unusual incidents of one or two days, and what was not analysed.",
+        method="GET",
         path="/v1/incidents/notes",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

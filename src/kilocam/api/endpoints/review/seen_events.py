@@ -60,6 +60,7 @@ class SeenEventEndpoints(EndpointSet):
     @endpoint(
         name="list_seen_events",
         summary="Find out which of some events the team has seen.",
+        method="GET",
         path="/v1/seen",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

@@ -147,6 +147,7 @@ class SimilarityEndpoints(EndpointSet):
     @endpoint(
         name="list_similar_events",
         summary="List events whose objects look similar to the object of an event.",
+        method="GET",
         path="/v1/events/{id}/similar",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -167,6 +168,7 @@ class SimilarityEndpoints(EndpointSet):
     @endpoint(
         name="get_route",
         summary="List the likely sightings of an event's person or vehicle, in order of time.",
+        method="GET",
         path="/v1/events/{id}/route",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

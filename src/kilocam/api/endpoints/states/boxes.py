@@ -159,6 +159,7 @@ class StateBoxEndpoints(EndpointSet):
     @endpoint(
         name="list_state_boxes",
         summary="List taught gates, doors and bays with their present state, such as open or free.",
+        method="GET",
         path="/v1/state-boxes",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -215,6 +216,7 @@ class StateBoxEndpoints(EndpointSet):
     @endpoint(
         name="get_state_history",
         summary="Get when and how long a box had each state: of the last day, or of up to 31 days.",
+        method="GET",
         path=BOX_PATH + "/history",
         needs=Role.VIEWER,
         reach=Reach.CAMERA,

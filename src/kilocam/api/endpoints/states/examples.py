@@ -90,6 +90,7 @@ class StateExampleEndpoints(EndpointSet):
     @endpoint(
         name="offer_state_pictures",
         summary="Find varied pictures of a state box to sort.",
+        method="GET",
         path=BOX_PATH + "/pictures",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
@@ -104,6 +105,7 @@ class StateExampleEndpoints(EndpointSet):
     @endpoint(
         name="get_state_picture",
         summary="Get the picture of a state box at a moment.",
+        method="GET",
         path=BOX_PATH + "/picture.jpg",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,
@@ -121,6 +123,7 @@ class StateExampleEndpoints(EndpointSet):
     @endpoint(
         name="get_state_examples",
         summary="Get the examples, score and doubts of a state box.",
+        method="GET",
         path=BOX_PATH + "/examples",
         needs=Role.OPERATOR,
         reach=Reach.CAMERA,

@@ -157,6 +157,7 @@ class AnalysisEndpoints(EndpointSet):
     @endpoint(
         name="show_analysis",
         summary="Show how much was analysed, skipped or missed.",
+        method="GET",
         path="/v1/analysis",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

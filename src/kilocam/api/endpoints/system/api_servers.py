@@ -92,6 +92,7 @@ class ApiServerEndpoints(EndpointSet):
     @endpoint(
         name="list_api_servers",
         summary="List the running API servers.",
+        method="GET",
         path="/v1/api-servers",
         needs=Role.ADMIN,
         in_system=True,

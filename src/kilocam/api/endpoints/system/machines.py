@@ -72,6 +72,7 @@ class MachineEndpoints(EndpointSet):
     @endpoint(
         name="list_machines",
         summary="List the machines with their load and their problems.",
+        method="GET",
         path="/v1/machines",
         needs=Role.ADMIN,
         in_system=True,

@@ -114,6 +114,7 @@ class ModelCatalogueEndpoints(EndpointSet):
     @endpoint(
         name="list_model_catalogue",
         summary="List the models that can be added, with state.",
+        method="GET",
         path="/v1/model-catalogue",
         needs=Role.ADMIN,
         in_system=True,
@@ -250,6 +251,7 @@ class ModelEndpoints(EndpointSet):
     @endpoint(
         name="list_models",
         summary="List the models, and the canary with its results.",
+        method="GET",
         path="/v1/models",
         needs=Role.VIEWER,
         in_system=True,

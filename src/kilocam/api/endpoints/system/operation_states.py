@@ -69,6 +69,7 @@ class OperationStateEndpoints(EndpointSet):
     @endpoint(
         name="list_operations",
         summary="List long operations with their state.",
+        method="GET",
         path="/v1/operations",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -98,6 +99,7 @@ class OperationStateEndpoints(EndpointSet):
     @endpoint(
         name="get_operation",
         summary="Get the state of an operation.",
+        method="GET",
         path="/v1/operations/{id}",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
@@ -108,6 +110,7 @@ class OperationStateEndpoints(EndpointSet):
     @endpoint(
         name="follow_operation",
         summary="Follow the state of an operation until it ends (server-sent events).",
+        method="GET",
         path="/v1/operations/{id}/stream",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

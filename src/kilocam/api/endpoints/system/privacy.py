@@ -44,6 +44,7 @@ class PrivacyEndpoints(EndpointSet):
     @endpoint(
         name="get_privacy",
         summary="Get whether plates are read and people can be followed.",
+        method="GET",
         path="/v1/privacy",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,

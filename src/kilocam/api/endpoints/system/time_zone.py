@@ -47,6 +47,7 @@ class TimeZoneEndpoints(EndpointSet):
     @endpoint(
         name="get_timezone",
         summary="Get the time zone of the cameras.",
+        method="GET",
         path="/v1/timezone",
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
