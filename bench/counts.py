@@ -15,7 +15,7 @@ import re
 import sys
 import tempfile
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from urllib.request import Request, urlopen
@@ -91,22 +91,27 @@ async def _prepare(it: RunningKilocam, event_count: int) -> None:
         await PartitionMaintenance(control, pausing=False).run(now_us(), 0)
 
 
-def _measure(it: RunningKilocam, name: str, arguments: Mapping[str, object]) -> Check:
-    tool = {"name": "count", "arguments": arguments}
-    call = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": tool}
+def _call(it: RunningKilocam, method: str, **params: object) -> tuple[str, float]:
+    """The answer to an MCP message, and its seconds."""
+    message = {"jsonrpc": "2.0", "id": 1, "method": method, "params": params}
     headers = {
         "Authorization": f"Bearer {it.token}",
         "Content-Type": "application/json",
         "Accept": "application/json, text/event-stream",
     }
-    request = Request(f"{it.url}/mcp/compact", json.dumps(call).encode(), headers)
+    request = Request(f"{it.url}/mcp/compact", json.dumps(message).encode(), headers)
     started = time.monotonic()
     with urlopen(request, timeout=90) as response:
-        answer = response.read().decode()
-    seconds = round(time.monotonic() - started, 2)
-    total = re.search(r"Total: (\d+)", answer)
-    assert total, answer
-    return within(f"{name}, {total[1]} events, s", seconds, MAX_COUNT_S)
+        return response.read().decode(), round(time.monotonic() - started, 2)
+
+
+def _measure(it: RunningKilocam) -> Iterator[Check]:
+    yield Check("list of tools, which loads the MCP library, s", _call(it, "tools/list")[1])
+    for name, arguments in _COUNTS.items():
+        answer, seconds = _call(it, "tools/call", name="count", arguments=arguments)
+        total = re.search(r"Total: (\d+)", answer)
+        assert total, answer
+        yield within(f"{name}, {total[1]} events, s", seconds, MAX_COUNT_S)
 
 
 def main() -> int:
@@ -120,7 +125,7 @@ def main() -> int:
         with _started(folder, options.cameras) as it:
             asyncio.run(_prepare(it, options.events))
         with _started(folder, options.cameras) as it:
-            return print_checks([_measure(it, *each) for each in _COUNTS.items()])
+            return print_checks([*_measure(it)])
 
 
 if __name__ == "__main__":
