@@ -13,6 +13,7 @@ from kilocam.ask.alert_conditions import (
     are_words_meant,
     condition_of_words,
 )
+from kilocam.ask.aliases import Aliases
 from kilocam.ask.answers.alert_proposals import read_condition
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.misheard_speech import find_as_speech
@@ -79,6 +80,7 @@ class AskService:
         hearing_s: float = AUDIO_RETRY_S,
     ) -> None:
         self._model, self._connected = model, connected
+        self._hides_names = connected is not None and not connected.sends_names
         self._clock = clock or SystemClock()
         self.zone = zone
         self._language = language
@@ -189,6 +191,7 @@ class AskService:
             audio_retry_s=self._audio_retry_s,
             setup=await data.recognition_setup(),
         )
+        finder.aliases = Aliases(finder.setup.names) if self._hides_names else None
         zones = await data.zone_names()
         with use_timezone(zone, now_us), use_camera_names(finder.cameras), use_zone_titles(zones):
             yield finder, zones
@@ -199,8 +202,7 @@ class AskService:
     ) -> AsyncIterator[tuple[QuestionReader, EventFinder]]:
         """Within this, texts also have the question's language."""
         question = replace(question, language=question.language or self._language)
-        keeps_names = self._connected and not self._connected.sends_names
-        model = None if has_tools or keeps_names else self._model
+        model = None if has_tools or self._hides_names else self._model
         async with self._open_finder(question, data, report) as (finder, zones):
             reader = await asyncio.to_thread(
                 QuestionReader, question, finder, zones, model, self._model_s, has_tools=has_tools

@@ -308,7 +308,7 @@ def examine_answers(settings: LlmSettings) -> CheckResult:
     text = "by the built-in planner"
     if settings.answers:
         limit = f"at most {settings.tokens_per_question} tokens and {settings.looks} pictures each"
-        text = f"{text}, helped by {llm_endpoint(settings).label}, {limit}"
+        text = f"{text}, or else by {llm_endpoint(settings).label}, {limit}"
     return CheckResult(name="answers", ok=True, text=text)
 
 

@@ -8,6 +8,7 @@ from dataclasses import replace
 from datetime import tzinfo
 from functools import cached_property, partial
 
+from kilocam.ask.aliases import Aliases
 from kilocam.ask.answers.condition_checks import ConditionChecks
 from kilocam.ask.caller_data import CallerData
 from kilocam.ask.coverage import (
@@ -91,6 +92,8 @@ class EventFinder:
         """Estimated tokens for a model's plan."""
         self.sent_count = 0
         """Pictures that the vision-language model got."""
+        self.aliases: Aliases | None = None
+        """Set if a connected model must get no names."""
 
     @cached_property
     def conditions(self) -> ConditionChecks:

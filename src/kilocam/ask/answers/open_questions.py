@@ -49,7 +49,7 @@ async def look_at(
         language=current_language(),
         spent_tokens=finder.spent_tokens,
         sent_count=finder.sent_count,
-        question=question,
+        question=finder.aliases.hide(question) if finder.aliases else question,
     )
     shown = target if isinstance(target, Event) else CameraMoment(target.camera, target.at_us)
     caption = await finder.data.caption_action(shown, request)

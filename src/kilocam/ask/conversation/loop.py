@@ -7,7 +7,6 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from kilocam.ask.caller_data import ToolRefused, TooManyCalls
-from kilocam.ask.conversation.aliases import Aliases
 from kilocam.ask.conversation.check import check_answer
 from kilocam.ask.conversation.prompt import INSTRUCTIONS, LAST_TURN, ask_for_repair
 from kilocam.ask.public_results import Statement
@@ -42,7 +41,7 @@ class Conversation:
     def __init__(self, model: ConnectedModel, toolbox: Toolbox, question: Question) -> None:
         self._model, self._toolbox, self._question = model, toolbox, question
         self._finder = toolbox.finder
-        self._aliases = None if model.sends_names else Aliases(self._finder.setup.names)
+        self._aliases = self._finder.aliases
         self._messages: list[Message] = []
         self._next_tokens = _TOOLS_LENGTH // _CHARACTERS_PER_TOKEN
         """An estimate of the next request."""

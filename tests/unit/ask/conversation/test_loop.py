@@ -1,5 +1,7 @@
 """When a question goes to the model, what that gets, and how the loop ends."""
 
+from unittest.mock import AsyncMock
+
 import pytest
 from tests.unit.ask.conversation.scripted import Script, converse
 from tests.unit.ask.recognising_home import DAYS, Home
@@ -90,3 +92,10 @@ def test_names_and_plates_can_be_kept_from_the_model():
         script = Script([("find", {"classes": ["car"]})], "A car [e1].")
         converse(script, sends_names=sends_names)
         assert ("AB 1234" in script.sent) == sends_names
+
+
+def test_hidden_name_does_not_reach_the_vision_model():
+    data, look = Home(*DAYS), [("look", {"event": "e1", "question": "What does Anna wear?"})]
+    data.caption_action = AsyncMock(return_value=data.caption)
+    converse(Script(LAST, look, "A coat [r2]."), data, sends_names=False)
+    assert data.caption_action.call_args.args[1].question == "What does Name_A wear?"
