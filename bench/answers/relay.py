@@ -13,11 +13,13 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from io import BytesIO
 from pathlib import Path
 from typing import Any
 
 from bench.answers import inbox
 from blake3 import blake3
+from PIL import Image
 from testlib.large_models import large_models_directory
 from tokenizers import Tokenizer
 
@@ -79,15 +81,15 @@ class Relay:
         (self._folder / "ended").touch()
 
     def _store_pictures(self, request: Json) -> int:
-        """Replace each picture by its file; returns their number."""
+        """Replace each picture by a PNG file, which every viewer shows; returns their number."""
         contents = (message.get("content") for message in request["messages"])
         parts = [part for each in contents if isinstance(each, list) for part in each]
         pictures = [part for part in parts if "image_url" in part]
         for part in pictures:
             jpeg = base64.b64decode(part.pop("image_url")["url"].partition(",")[2])
-            file = self._folder / f"{blake3(jpeg).hexdigest(5)}.jpg"
+            file = self._folder / f"{blake3(jpeg).hexdigest(5)}.png"
             if not file.exists():
-                file.write_bytes(jpeg)
+                Image.open(BytesIO(jpeg)).save(file)
             part["file"] = str(file)
         return len(pictures)
 

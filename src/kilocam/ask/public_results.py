@@ -58,7 +58,7 @@ class CountRow(ApiModel):
     """One bar of a chart."""
 
     label: str
-    count: Annotated[int | None, Field(description="Null: nothing was recorded.")]
+    count: Annotated[int | None, Field(description="Null: too little was recorded for 0.")]
 
 
 class ProposedClip(ApiModel):

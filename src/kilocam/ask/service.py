@@ -225,16 +225,16 @@ class AskService:
                 return own
         toolbox = Toolbox(finder, max(self._model_s, model.limit_s / _PICTURE_SHARE))
         conversation = Conversation(model, toolbox, question)
-        if statements := await conversation.run():
-            return make_reply(toolbox, statements, model.chat.name())
+        if checked := await conversation.run():
+            return make_reply(toolbox, checked, model.chat.name())
         error = conversation.error
         if isinstance(error, LlmError) and error.refuses_tools:
             return None
         if toolbox.results and (plan is None or plan.is_foreign or continues):
-            return make_reply(toolbox, (), model.chat.name())
+            return make_reply(toolbox, None, model.chat.name())
         own = own or await self._answer(question, reading, reader, finder)
         if toolbox.results and own.refused:
-            return make_reply(toolbox, (), model.chat.name())
+            return make_reply(toolbox, None, model.chat.name())
         note = translate("The language model gave no answer that I could check.")
         if error:
             note = translate("The language model gave no answer. Try again, or look at Health.")

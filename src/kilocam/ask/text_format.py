@@ -127,10 +127,18 @@ def format_range(start: int, end: int) -> str:
     It has a date if it is not today, and two dates if it covers two days.
     """
     seconds = _local(end) - _local(start) < _WITHOUT_SECONDS
-    last: str = format_clock(end, seconds=seconds)
+    last: str = _format_end(start, end, seconds=seconds)
     if _local(start).date() == _local(end).date():
         last = _time_of_day(_local(end), seconds=seconds)
     return translate("{start} to {end}", start=format_clock(start, seconds=seconds), end=last)
+
+
+def _format_end(start: int, end: int, *, seconds: bool) -> NounPhrase:
+    """After a date, a time alone would seem to be of that day."""
+    clock = format_clock(end, seconds=seconds)
+    if clock.form == "time" and format_clock(start).form == "date":
+        return NounPhrase(f"{translate('today')} {clock}", "day")
+    return clock
 
 
 def format_range_with_zone(start: int, end: int) -> str:
@@ -173,7 +181,7 @@ def format_period(from_us: int | None, to_us: int, now_us: int) -> str:
     first = format_clock(from_us, seconds=bool(begins.second))
     if ends_now:
         return translate("since {time}", time=first)
-    last = format_clock(to_us, seconds=bool(ends.second))
+    last = _format_end(from_us, to_us, seconds=bool(ends.second))
     return translate("between {start} and {end}", start=first, end=last)
 
 

@@ -56,6 +56,8 @@ class CheckedAnswer:
     faults: Sequence[str]
     uncited: str = ""
     """Text at its end without a handle, which is never shown."""
+    denials: Sequence[str] = ()
+    """Handles of empty results that prove nothing. Kilocam's words replace what was said of them."""
 
 
 def check_answer(text: str, evidence: Evidence, question: str) -> CheckedAnswer:
@@ -63,7 +65,7 @@ def check_answer(text: str, evidence: Evidence, question: str) -> CheckedAnswer:
     if len(text) > MAX_ANSWER_LENGTH:
         return CheckedAnswer((), ["the answer is too long"])
     text = "".join(e for e in unicodedata.normalize("NFC", text) if e.isprintable() or e.isspace())
-    statements, faults, rest = [], [], _MARKUP.sub("", text)
+    statements, faults, denials, rest = [], [], list[str](), _MARKUP.sub("", text)
     while found := _HANDLES.search(rest):
         end = _find_end(rest, found)
         part, rest = rest[:end], rest[end:]
@@ -73,12 +75,16 @@ def check_answer(text: str, evidence: Evidence, question: str) -> CheckedAnswer:
         if unknown := [each for each in handles if each not in evidence.facts]:
             faults.append(f"there is no handle {unknown[0]}")
             continue
+        if all(evidence.facts[e].is_empty and not evidence.facts[e].may_deny for e in handles):
+            denials += handles
+            continue
         cited = _Cited(evidence, handles)
         plain = unicodedata.normalize("NFKC", words)
         faults += (f"{each} [{', '.join(handles)}]" for each in cited.find_faults(plain, question))
         if any(map(str.isalnum, words)):
             statements.append(Statement(text=words, handles=handles, read_by=cited.read_by))
-    return CheckedAnswer(statements, faults, rest.strip() if any(map(str.isalnum, rest)) else "")
+    uncited = rest.strip() if any(map(str.isalnum, rest)) else ""
+    return CheckedAnswer(statements, faults, uncited, denials)
 
 
 def _find_end(text: str, handles: re.Match[str]) -> int:

@@ -2,14 +2,12 @@
 
 import asyncio
 import json
-from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
 from kilocam.ask.caller_data import ToolRefused, TooManyCalls
-from kilocam.ask.conversation.check import check_answer
+from kilocam.ask.conversation.check import CheckedAnswer, check_answer
 from kilocam.ask.conversation.prompt import INSTRUCTIONS, LAST_TURN, ask_for_repair
-from kilocam.ask.public_results import Statement
 from kilocam.ask.tools import TOOLS, Toolbox
 from kilocam.ask.types import Question, Step
 from kilocam.core.llm import LlmError
@@ -48,8 +46,8 @@ class Conversation:
         self._calls: set[str] = set()
         self.error: LlmError | TimeoutError | None = None
 
-    async def run(self) -> Sequence[Statement]:
-        """Return the checked answer; empty if there is none. The toolbox has the results."""
+    async def run(self) -> CheckedAnswer | None:
+        """Return the checked answer, if there is one. The toolbox has the results."""
         try:
             async with asyncio.timeout(self._model.limit_s):
                 await self._begin()
@@ -60,7 +58,7 @@ class Conversation:
             self.error = error
             cause = error.trouble if isinstance(error, LlmError) else "it took too long"
             self._report(f"no answer from the model ({cause})")
-        return ()
+        return None
 
     async def _begin(self) -> None:
         """Earlier answers come from the client. Their events are read again, as the caller."""
@@ -84,18 +82,18 @@ class Conversation:
             lines += ["Events of the last answer:", *toolbox.evidence.list_events(events)]
         self._say("user", "\n".join([*lines, f"Question: {question.text}"]))
 
-    async def _converse(self) -> Sequence[Statement]:
+    async def _converse(self) -> CheckedAnswer | None:
         turns_left, may_repair, was_wrong = MAX_TURNS_WITH_CALLS, True, False
         while answer := await self._ask():
             if answer.calls:
                 if not turns_left:
                     self._report("the model has made too many calls")
-                    return ()
+                    return None
                 turns_left = turns_left - 1 if self._has_tokens_for(3) else 0
                 is_wrong = not await self._run_calls(answer, is_last=not turns_left)
                 if is_wrong and was_wrong:
                     self._report("the model has repeated a wrong call")
-                    return ()
+                    return None
                 was_wrong = is_wrong
                 continue
             text = self._aliases.reveal(answer.text) if self._aliases else answer.text
@@ -103,13 +101,13 @@ class Conversation:
             uncited = [f"{checked.uncited[:80]!r} cites no handle"] * bool(checked.uncited)
             can_repair = may_repair and self._has_tokens_for(1)
             if not (checked.faults or (uncited and can_repair)):
-                return checked.statements
+                return checked if checked.statements or checked.denials else None
             self._report("the model's answer has failed the check")
             if not can_repair:
-                return ()
+                return None
             may_repair = False
             self._say("user", ask_for_repair([*checked.faults, *uncited]))
-        return ()
+        return None
 
     async def _ask(self) -> ChatAnswer | None:
         if not self._has_tokens_for(1):

@@ -3,11 +3,12 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
+from kilocam.ask.conversation.check import CheckedAnswer
 from kilocam.ask.headline import split_sentences
 from kilocam.ask.plan import Intent
 from kilocam.ask.plan_result import MAX_CITATIONS
 from kilocam.ask.public_plan import to_public
-from kilocam.ask.public_results import Statement, ToolResult
+from kilocam.ask.public_results import ToolResult
 from kilocam.ask.text_format import join_parts
 from kilocam.ask.tools import Toolbox
 from kilocam.ask.tools.evidence import Outcome
@@ -17,10 +18,12 @@ from kilocam.core.languages import current_language, translate
 _MAX_CITATIONS = 3 * MAX_CITATIONS
 
 
-def make_reply(toolbox: Toolbox, statements: Sequence[Statement], model: str) -> Reply:
-    """Return the reply; there must be a statement or a result."""
+def make_reply(toolbox: Toolbox, checked: CheckedAnswer | None, model: str) -> Reply:
+    """Return the reply; without a checked answer, there must be a result."""
     evidence, finder = toolbox.evidence, toolbox.finder
-    handles = [handle for each in statements for handle in each.handles] or [*toolbox.results]
+    statements = checked.statements if checked else ()
+    handles = [handle for each in statements for handle in each.handles]
+    handles += checked.denials if checked else toolbox.results
     used = dict.fromkeys(e for handle in handles for e in (handle, *evidence.facts[handle].results))
     outcomes = [each for handle, each in toolbox.outcomes.items() if handle in used]
     rows = [evidence.rows[each] for each in handles if each in evidence.rows]
@@ -32,6 +35,8 @@ def make_reply(toolbox: Toolbox, statements: Sequence[Statement], model: str) ->
     doubt = _find_doubt(outcomes)
     if statements:
         headline, details = statements[0].text, [each.text for each in statements[1:]]
+    elif checked:
+        headline, details = translate("I can't tell."), []
     else:
         headline = translate("The model gave no answer that I could check. It has found this:")
         details = [each.text for each in outcomes]
@@ -41,7 +46,8 @@ def make_reply(toolbox: Toolbox, statements: Sequence[Statement], model: str) ->
     if found := next((each.found for each in outcomes if each.found), None):
         reply = finder.make_reply(found, "", ())
     proposals = [each for each in toolbox.outcomes.values() if each.proposal]
-    plan = next((each.plan for each in [*outcomes, *proposals][::-1] if each.plan), None)
+    ranked = [*sorted(outcomes, key=lambda each: each.found is not None), *proposals]
+    plan = next((each.plan for each in ranked[::-1] if each.plan), None)
     if plan and plan.intent is not Intent.ALERT and citations:
         plan = replace(plan, cited=citations[0].event_id)
     return replace(

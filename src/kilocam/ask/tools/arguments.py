@@ -73,7 +73,7 @@ class Filter(Scope):
     """Which events are meant."""
 
     classes: Annotated[
-        _Names, Field(description="person, vehicle, car, truck, bicycle, animal, dog, speech…")
+        _Names, Field(description="person, vehicle, car, truck, cyclist, animal, dog, speech…")
     ] = ()
     description: Annotated[
         _Text, Field(description="What the picture must show, in English. Slow and fallible")
@@ -107,7 +107,7 @@ class SimilarArguments(Arguments):
     """List events whose person or vehicle looks like that of one event."""
 
     event: Annotated[_Text, Field(description="A handle")]
-    when: _Text = ""
+    when: Annotated[_Text, Field(description="One span, such as 'last 7 days'")] = ""
 
 
 class StatusArguments(Scope):

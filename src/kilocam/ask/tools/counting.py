@@ -9,9 +9,10 @@ from statistics import fmean
 
 from kilocam.alerts.active_times import active_parts
 from kilocam.ask.answers.comparisons import split_time
-from kilocam.ask.answers.counts import count_events, is_countable
+from kilocam.ask.answers.counts import count_events, is_countable, total_count
+from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.coverage import measure_recorded_us
-from kilocam.ask.plan import Intent, QuestionPlan
+from kilocam.ask.plan import Intent
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.public_results import CountRow, Grouping
 from kilocam.ask.text_format import format_camera, format_period, format_weekday, join_first
@@ -25,8 +26,9 @@ from kilocam.ask.tools.filters import (
     make_plan,
 )
 from kilocam.ask.wording.event_text import describe_matches, name_class
-from kilocam.core import DAY_US, SECOND_US, Span
+from kilocam.core import DAY_US, Span
 from kilocam.core.languages import capitalise
+from kilocam.core.types.object_classes import TEXT
 from kilocam.events.search.clock_times import local_time_us
 
 _DEFAULT_DAYS = 7
@@ -42,6 +44,7 @@ class _Part:
 
     span: Span
     is_wanted: bool
+    recorded_us: int
 
 
 @dataclass(slots=True)
@@ -49,13 +52,21 @@ class _Group:
     label: str
     """For the user."""
     count: int = 0
-    is_recorded: bool = False
+    length_us: int = 0
+    recorded_us: int = 0
+
+    @property
+    def is_known(self) -> bool:
+        """As for a denial, a zero needs footage of half of the time."""
+        return bool(self.count) or 0 < self.length_us <= 2 * self.recorded_us
 
 
 async def count(evidence: Evidence, given: CountArguments, limit_s: float) -> Outcome:
     """Count the events of a filter that began in its time."""
     finder, by = evidence.finder, given.by
     plan = await make_plan(finder, given, Intent.COUNT)
+    if not (plan.labels or plan.text):  # a sign that hangs there is no activity
+        plan = plan.with_further(excluded_classes=(*plan.further.excluded_classes, TEXT))
     if not given.when:
         last_day = evidence.local((plan.to_us or 0) - 1).date()
         week_us = local_time_us(last_day, 0, finder.zone) - (_DEFAULT_DAYS - 1) * DAY_US
@@ -63,36 +74,39 @@ async def count(evidence: Evidence, given: CountArguments, limit_s: float) -> Ou
     all_day = replace(plan, hours=None)  # the other hours give the share
     searched = plan if plan.may_need_pictures else all_day
     matches = await find_matches(finder, searched, limit_s, is_one_page=is_countable(searched))
-    parts = _divide(evidence, plan, by)
+    parts = _divide(finder, replace(matches.found, plan=plan), by)
     bounds = [*(each.span.start_us for each in parts), matches.found.to_us]
     # As in a list, what began earlier and was still there counts too.
     first_us = 0 if matches.found.has_all else bounds[0]
     counts = await count_events(finder, matches.found, [first_us, *bounds[1:]])
-    by_part, by_camera, by_class, all_count = Counter[int](), Counter[str](), Counter[str](), 0
+    by_part, by_camera, by_class = [0] * len(parts), Counter[str](), Counter[str]()
+    is_wanted = [each.is_wanted for each in parts]
     for each in counts:
-        wanted = {at: many for at, many in each.by_part.items() if parts[at].is_wanted}
-        by_part.update(wanted)
-        by_camera[each.camera] += sum(wanted.values())
-        by_class[each.label] += sum(wanted.values())
-        all_count += sum(each.by_part.values())
+        own = 0
+        for at, many in each.by_part.items():
+            if is_wanted[at]:
+                by_part[at] += many
+                own += many
+        by_camera[each.camera] += own
+        by_class[each.label] += own
     events = [
         each
         for each in matches.found.events
-        if parts[max(0, bisect_right(bounds, each.start_us, hi=len(parts)) - 1)].is_wanted
+        if is_wanted[max(0, bisect_right(bounds, each.start_us, hi=len(parts)) - 1)]
     ]
     found = replace(matches.found, plan=plan, events=events)
-    days = _group_times(evidence, found, parts, by_part, "day")
+    days = _group_times(evidence, parts, by_part, "day")
     if by == "camera":
-        groups = _group_cameras(found, plan.cameras or finder.names, by_camera)
+        groups = _group_cameras(finder, found, by_camera)
     elif by == "class":
         groups = {e: _Group(name_class(e, 2), many) for e, many in (+by_class).most_common()}
     else:
-        groups = _group_times(evidence, found, parts, by_part, by) if by else {}
-    total = by_part.total()
+        groups = _group_times(evidence, parts, by_part, by) if by else {}
+    total = sum(by_part)
     lines = [f"Total: {total}."]
     if found.has_all and (parked := sum(each.still and each.shows_object for each in events)):
         lines.append(f"Standing still: {parked} of these; moving: {len(events) - parked}.")
-    if plan.hours and searched is all_day and all_count:
+    if plan.hours and searched is all_day and (all_count := total_count(counts)):
         lines.append(f"That is {_percent(total, all_count)} of the {all_count} at all hours.")
     lines += [*_describe_groups(groups, total, by), *_describe_days(evidence, days, by)]
     if by != "camera" and total:
@@ -103,7 +117,7 @@ async def count(evidence: Evidence, given: CountArguments, limit_s: float) -> Ou
     facts.is_empty = not total
     facts.has_people = bool(by_class["person"]) and all(e.count for e in groups.values())
     rows = tuple(
-        CountRow(label=each.label, count=each.count if each.count or each.is_recorded else None)
+        CountRow(label=each.label, count=each.count if each.is_known else None)
         for each in groups.values()
     )
     return Outcome(
@@ -120,35 +134,40 @@ async def count(evidence: Evidence, given: CountArguments, limit_s: float) -> Ou
     )
 
 
-def _divide(evidence: Evidence, plan: QuestionPlan, by: Grouping) -> list[_Part]:
-    zone, whole = evidence.finder.zone, Span(start_us=plan.from_us or 0, end_us=plan.to_us or 0)
-    active = active_parts(plan.hours, whole, zone) if plan.hours else [whole]
+def _divide(finder: EventFinder, found: PlanResult, by: Grouping) -> list[_Part]:
+    hours, whole = found.plan.hours, Span(start_us=found.from_us or 0, end_us=found.to_us)
+    active = active_parts(hours, whole, finder.zone) if hours else [whole]
     edges = [*chain(*((each.start_us, each.end_us) for each in active))]
-    starts = split_time(whole.start_us, whole.end_us, "hour" if by == "hour" else "day", zone)
+    unit = "hour" if by == "hour" else "day"
+    bounds = sorted({*split_time(whole.start_us, whole.end_us, unit, finder.zone), *edges})
+    spans = (Span(start_us=start_us, end_us=end_us) for start_us, end_us in pairwise(bounds))
     return [
-        _Part(Span(start_us=start_us, end_us=end_us), bisect_right(edges, start_us) % 2 == 1)
-        for start_us, end_us in pairwise(sorted({*starts, *edges}))
+        _Part(e, bisect_right(edges, e.start_us) % 2 == 1, _measure_recorded(finder, found, e))
+        for e in spans
     ]
 
 
-def _is_recorded(found: PlanResult, span: Span, camera: str = "") -> bool:
-    """False only if it is known that there is no footage."""
-    checked = [each for each in found.coverage if camera in ("", each.camera)]
-    return (not camera and len(checked) < found.cameras) or any(
-        (span.start_us < each.start_us and bool(each.problem))
-        or measure_recorded_us(
-            max(span.start_us, each.start_us), min(span.end_us, each.end_us), each.gaps
-        )
-        > SECOND_US
-        for each in checked
-    )
+def _measure_recorded(finder: EventFinder, found: PlanResult, span: Span, camera: str = "") -> int:
+    """Return for how long an average camera has recorded in a time.
+
+    Only the last week is checked. Before it, a live camera is taken to record since it was added.
+    """
+    live = {each.id for each in finder.cameras if each.is_live}
+    lengths = []
+    for each in found.coverage:
+        if camera in ("", each.camera):
+            from_us, to_us = max(span.start_us, each.start_us), min(span.end_us, each.end_us)
+            checked_us = measure_recorded_us(from_us, max(from_us, to_us), each.gaps)
+            first_us = max(span.start_us, finder.added_us[each.camera])
+            earlier_us = max(0, min(span.end_us, each.start_us) - first_us) * (each.camera in live)
+            lengths.append(0 if each.recorded is None else checked_us + earlier_us)
+    return sum(lengths) // max(1, len(lengths))
 
 
 def _group_times(
     evidence: Evidence,
-    found: PlanResult,
     parts: Sequence[_Part],
-    counts: Mapping[int, int],
+    counts: Sequence[int],
     by: Grouping,
 ) -> dict[str, _Group]:
     """Return the groups in order of time, by their names for the model."""
@@ -178,23 +197,28 @@ def _group_times(
         if part.is_wanted:
             rank, name, label = namers[by](part.span.start_us)
             group = groups.setdefault((rank, name), _Group(label))
-            group.count += counts.get(at, 0)
-            group.is_recorded |= bool(group.count) or _is_recorded(found, part.span)
+            group.count += counts[at]
+            group.length_us += part.span.end_us - part.span.start_us
+            group.recorded_us += part.recorded_us
     return {name: groups[rank, name] for rank, name in sorted(groups)}
 
 
 def _group_cameras(
-    found: PlanResult, cameras: Sequence[str], counts: Counter[str]
+    finder: EventFinder, found: PlanResult, counts: Counter[str]
 ) -> dict[str, _Group]:
     whole = Span(start_us=found.from_us or 0, end_us=found.to_us)
-    return {
-        each: _Group(format_camera(each), counts[each], _is_recorded(found, whole, each))
-        for each in sorted(cameras, key=lambda each: -counts[each])
+    groups = {
+        each: _Group(format_camera(each), counts[each], whole.end_us - whole.start_us)
+        for each in sorted(found.plan.cameras or finder.names, key=lambda each: -counts[each])
     }
+    for each in found.coverage:
+        if each.camera in groups:
+            groups[each.camera].recorded_us = _measure_recorded(finder, found, whole, each.camera)
+    return groups
 
 
 def _describe_groups(groups: Mapping[str, _Group], total: int, by: Grouping) -> Iterator[str]:
-    known = {name: each.count for name, each in groups.items() if each.count or each.is_recorded}
+    known = {name: each.count for name, each in groups.items() if each.is_known}
     if not known:
         return
     shown = [*known.items()][-_MAX_GROUPS:] if by == "day" else [*known.items()][:_MAX_GROUPS]
@@ -210,11 +234,11 @@ def _describe_groups(groups: Mapping[str, _Group], total: int, by: Grouping) -> 
 
 
 def _describe_days(evidence: Evidence, days: Mapping[str, _Group], by: Grouping) -> Iterator[str]:
-    counts = [each.count for each in days.values() if each.is_recorded]
+    counts = [each.count for each in days.values() if each.is_known]
     if len(days) > 1 and counts:
         yield f"Average: {fmean(counts):.1f} a day, on the {len(counts)} days with footage."
     today = days.get(evidence.name_day(evidence.finder.now_us))
-    whole = counts[:-1] if today and today.is_recorded else counts
+    whole = counts[:-1] if today and today.is_known else counts
     if by == "day" and len(whole) >= _MIN_DAYS_FOR_TREND:
         half = len(whole) // 2
         early, late = fmean(whole[:half]), fmean(whole[-half:])

@@ -88,7 +88,7 @@ async def find_similar(evidence: Evidence, given: SimilarArguments, _limit_s: fl
         notes.append(translate("Pictures not checked yet: {count}.", count=unchecked))
     likely = [each.event for each in same.found if each.likeness >= same.likely]
     lines = [f"Most like {own.handle}: {len(events)} listed, {len(likely)} probably the same."]
-    lines += evidence.list_events(events, remarks)
+    lines += [*evidence.list_events(events, remarks), f"From {same.likely:.2f} on it is probable."]
     listed = "; ".join(map(describe_event, events))
     plan = QuestionPlan(intent=Intent.SIMILAR, event=event.id)
     return Outcome(

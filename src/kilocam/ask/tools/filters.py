@@ -187,6 +187,8 @@ async def find_matches(
     if plan.may_need_pictures and (judged := await judge_pictures(finder, found, limit_s)):
         found, read_by = replace(judged.matches, plan=plan), judged.model
         notes.append(describe_check(judged))
+        if problem := judged.result.problem:
+            notes.append(translate("Not all pictures were checked: {problem}.", problem=problem))
     elif plan.description and (await finder.find_again(found, replace(plan, words=()))).events:
         raise WrongCall("no model could check the description: leave it out, and use look")
     else:

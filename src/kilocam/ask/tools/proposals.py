@@ -5,7 +5,7 @@ from dataclasses import replace
 from kilocam.ask.answers.alert_proposals import propose_alert
 from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.ask.public_results import FootageRow, Proposal, ProposedClip
-from kilocam.ask.text_format import format_camera, format_range, join_first
+from kilocam.ask.text_format import format_camera, format_length, format_range, join_first
 from kilocam.ask.tools.arguments import FurtherFilters, ProposeArguments
 from kilocam.ask.tools.evidence import Evidence, Facts, Outcome, WrongCall
 from kilocam.ask.tools.filters import find_cameras, make_chips, make_plan, read_when, with_time
@@ -68,10 +68,10 @@ async def _propose_clips(evidence: Evidence, given: ProposeArguments) -> Outcome
         )
     names = [at_camera(format_range(start, end), camera) for camera, start, end in clips]
     listed = "; ".join(
-        f"{camera} {evidence.name_moment(start)} to {evidence.local(end):%H:%M}"
+        f"{camera} {evidence.name_moment(start)} for {format_length(end - start, zeros=False)}"
         for camera, start, end in clips
     )
-    line = f"Offered to save {len(clips)} clips: {listed}. {_WAITS}"
+    line = f"Offered to save as a {given.kind}, {len(clips)} in all: {listed}. {_WAITS}"
     saved = tuple(
         ProposedClip(camera=camera, start=format_time(start), end=format_time(end))
         for camera, start, end in clips

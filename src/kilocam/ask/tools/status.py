@@ -44,7 +44,9 @@ async def read_status(evidence: Evidence, given: StatusArguments, _limit_s: floa
     coverage = {each.camera: each for each in (await finder.with_coverage(searched)).coverage}
     oldest = await data.oldest_footage({each.id: find_earliest(finder, each) for each in shown})
     start, end = map(evidence.name_moment, (searched.from_us or 0, searched.to_us))
-    lines = [f"{len(cameras)} cameras, {len(down)} not recording. Gaps from {start} to {end}."]
+    live = sum(each.is_live for each in cameras)
+    counts = f"{live - len(down)} recording, {len(down)} not, {len(cameras) - live} only imported"
+    lines = [f"{len(cameras)} cameras: {counts}. Gaps from {start} to {end}."]
     for each in shown:
         since = f" since {evidence.name_moment(each.since_us)}" if each.since_us else ""
         first_us = oldest.get(each.id)
