@@ -57,7 +57,7 @@ class CheckedAnswer:
     uncited: str = ""
     """Text at its end without a handle, which is never shown."""
     denials: Sequence[str] = ()
-    """Handles of empty results that prove nothing. Kilocam's words replace what was said of them."""
+    """Handles of empty results that prove nothing; what was said of them is left out."""
 
 
 def check_answer(text: str, evidence: Evidence, question: str) -> CheckedAnswer:
