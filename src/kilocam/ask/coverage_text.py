@@ -3,13 +3,14 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from kilocam.ask.headline import Doubt, mark_doubt
+from kilocam.ask.headline import Doubt, mark_doubt, split_sentences
 from kilocam.ask.text_format import (
     format_camera,
     format_day_and_time,
     format_range,
     format_range_with_zone,
     format_share,
+    join_parts,
     join_words,
 )
 from kilocam.ask.types import CameraCoverage, CoverageGap
@@ -25,6 +26,7 @@ _FRESH_US = 120_000_000
 _CAMERAS = "\ue000"
 """Placeholder for the cameras of a sentence."""
 _MAX_NAMED = 3
+_MAX_SENTENCES = 1
 _CAUSES_BEFORE_START = frozenset({"unknown", "not added yet"})
 """Causes of a gap before the first footage of a camera."""
 
@@ -92,11 +94,22 @@ def _unseen_share(each: CameraCoverage) -> float:
 
 
 def describe_missing(found: Sequence[CameraCoverage], cameras: int) -> str:
-    """Describe in sentences what is missing behind "none was seen"; empty if nothing is."""
-    return mark_doubt(Doubt.COVERAGE, _describe_missing(found, cameras))
+    """Say briefly what is missing behind an answer; `describe_coverage` has the details."""
+    text = list_missing(found, cameras)
+    if (sentences := split_sentences(text))[_MAX_SENTENCES:]:
+        names = [format_camera(each.camera) for each in found if not _is_complete(each)]
+        where = _name_cameras(names, cameras) if len(found) == cameras else ""
+        text = join_parts(
+            sentences[0].strip() if any(map(_erased_us, found)) else "",
+            translate("Footage or analysis is missing at {cameras}.", cameras=where)
+            if where
+            else translate("Footage or analysis is missing, or was not checked."),
+        )
+    return mark_doubt(Doubt.COVERAGE, text)
 
 
-def _describe_missing(found: Sequence[CameraCoverage], cameras: int) -> str:
+def list_missing(found: Sequence[CameraCoverage], cameras: int) -> str:
+    """Describe in sentences what is missing; empty if nothing is."""
     if not cameras:
         return translate("No camera was recording then.")
     if is_unrecorded(found, cameras):
@@ -121,9 +134,7 @@ def _describe_missing(found: Sequence[CameraCoverage], cameras: int) -> str:
             )
         )
     if more := parts[_SHOWN_CAMERAS:]:
-        parts[_SHOWN_CAMERAS:] = [
-            translate("{count} more such things, see `cameras`", count=len(more))
-        ]
+        parts[_SHOWN_CAMERAS:] = [translate("{count} more", count=len(more))]
     return " ".join(f"{capitalise(each)}." for each in parts)
 
 

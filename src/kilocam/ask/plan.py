@@ -36,6 +36,7 @@ RELATED_WITHIN_S = 600
 NO_CONDITION = Condition()
 RECOGNISED_FIELDS = ("sounds", "state_box", "states", "faces", "names")
 """The fields of `further` that name a subject, as a class does."""
+Topic = Literal["", "help", "oldest footage"]
 TEXT_CLASSES = frozenset({"speech", "text"})
 EXAMPLES = translatable(
     "You can ask, for example: 'how many people were here today?', 'when was the last car here?' "
@@ -77,7 +78,7 @@ class UnsupportedQuestion(InvalidEventRequest):
 
 
 class ImpossibleQuestion(UnsupportedQuestion):
-    """No language model can help either: it asks for an action, a name or the future."""
+    """No other wording can help: it asks for an action, a name or the future."""
 
 
 class UnclearQuestion(UnsupportedQuestion):
@@ -187,6 +188,12 @@ class QuestionPlan:
     """`SUMMARY` asks only for the unusual."""
     action: bool = False
     """`EVENT` and `SUMMARY` ask what somebody is doing: in `event`, or else the newest match."""
+    look: str = ""
+    """An open question for the vision model, about `event` or else the newest match."""
+    limit: int = 0
+    """`FIND` lists only so many, the newest first."""
+    topic: Topic = ""
+    """`CAMERAS` asks what can be asked, or how old the footage is."""
     asks_who: bool = False
     """The question asks who somebody is, or who was there."""
     further: Condition = NO_CONDITION

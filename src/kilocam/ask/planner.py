@@ -8,7 +8,12 @@ from functools import partial
 
 from kilocam.ask.answers.alert_proposals import propose_alert
 from kilocam.ask.answers.blind_times import BLINDING_FAULTS, with_blind_times
-from kilocam.ask.answers.camera_status import answer_camera_status, describe_fault
+from kilocam.ask.answers.camera_status import (
+    answer_camera_status,
+    describe_abilities,
+    describe_fault,
+    find_oldest,
+)
 from kilocam.ask.answers.class_checks import ClassCheck
 from kilocam.ask.answers.comparisons import compare_counts, find_busiest
 from kilocam.ask.answers.conditions import choose_condition_answer, resolve_conditions
@@ -33,7 +38,7 @@ from kilocam.ask.answers.unmatched_words import (
     find_similar_spelling,
 )
 from kilocam.ask.coverage import find_coverage
-from kilocam.ask.coverage_text import describe_missing
+from kilocam.ask.coverage_text import list_missing
 from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
@@ -44,7 +49,7 @@ from kilocam.ask.text_format import (
     join_parts,
     join_words,
 )
-from kilocam.ask.types import BUILT_IN, Reply
+from kilocam.ask.types import BUILT_IN, CurrentPicture, Reply
 from kilocam.ask.wording.answer_text import format_answer, format_pending_answer
 from kilocam.ask.wording.event_text import describe_classes, describe_scope, quote_words
 from kilocam.core.ids import EventSource
@@ -76,6 +81,8 @@ async def run_plan(
     plan = finder.imported.with_time(plan) if finder.imported else plan
     if plan.has_conditions or plan.may_name_rules or plan.per or plan.versus:
         plan = await resolve_conditions(finder, plan)
+    if plan.intent is Intent.CAMERAS and plan.topic:
+        return describe_abilities(finder) if plan.topic == "help" else await find_oldest(finder)
     if plan.intent is Intent.CAMERAS:
         return answer_camera_status(plan, await finder.data.with_statuses(finder.cameras))
     if plan.intent is Intent.COVERAGE:
@@ -94,8 +101,10 @@ async def _choose_answer(
     finder: EventFinder, plan: QuestionPlan, pictures_s: float, sentence: str
 ) -> Reply:
     answer = _OWN_ANSWERS.get(plan.intent, answer_about_event if plan.event else _answer_events)
-    if plan.action and plan.intent in (Intent.EVENT, Intent.SUMMARY):
-        answer = _answer_action
+    if plan.look and plan.intent is Intent.COLOUR:  # without a model, stored colours tell a part
+        answer = _answer_by_looking if (await finder.data.picture_models()).vision else answer
+    elif (plan.action or plan.look) and plan.intent in (Intent.EVENT, Intent.SUMMARY):
+        answer = _answer_by_looking
     special = choose_condition_answer(plan) if plan.has_conditions or plan.per else None
     reply = await (special or answer)(finder, plan, pictures_s)
     if plan.has_words or plan.intent is Intent.FIND:
@@ -103,9 +112,19 @@ async def _choose_answer(
     return await add_who(finder, plan, reply) if plan.asks_who else reply
 
 
-async def _answer_action(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> Reply:
+async def _answer_by_looking(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> Reply:
+    """Put an open question to the model; without a class, it is about the whole picture."""
+
+    async def look(event_id: str, facts: str = "") -> Reply:
+        event = await finder.data.event(event_id)
+        if plan.labels or not plan.look:
+            return await answer_open_question(finder, event, plan.look, limit_s, facts)
+        moment = CurrentPicture(camera=event.camera, at_us=event.best_us)
+        reply = await answer_open_question(finder, moment, plan.look, limit_s)
+        return replace(reply, citations=finder.data.cite([event]))
+
     if plan.event:
-        return await answer_open_question(finder, await finder.data.event(plan.event), "", limit_s)
+        return await look(plan.event)
     labels = plan.labels or (() if plan.text else DETECTOR_LABELS)
     plan = plan if plan.description else replace(plan, looks=())
     last = await _answer_events(
@@ -113,12 +132,12 @@ async def _answer_action(finder: EventFinder, plan: QuestionPlan, limit_s: float
     )
     if last.refused or len(last.citations) <= len(last.unknown_things):
         return last
-    event = await finder.data.event(last.citations[0].event_id)
-    reply = await answer_open_question(finder, event, "", limit_s, facts=last.answer)
+    reply = await look(last.citations[0].event_id, last.answer)
     return replace(
         last,
         answer=reply.answer,
         missing_model=reply.missing_model,
+        pictures=reply.pictures,
         by=last.by if reply.by == BUILT_IN else reply.by,
     )
 
@@ -289,7 +308,7 @@ async def _answer_coverage(finder: EventFinder, plan: QuestionPlan) -> Reply:
     span = format_range_with_zone(from_us, min(to_us, finder.now_us))
     parts = [translate("From {range}:", range=span)]
     if incomplete := [each for each in found if each.gaps or each.problem]:
-        parts.append(describe_missing(incomplete, len(incomplete)))
+        parts.append(list_missing(incomplete, len(incomplete)))
     if complete := [format_camera(each.camera) for each in found if each not in incomplete]:
         parts.append(translate("{cameras}: recorded without a gap.", cameras=join_words(complete)))
     if more := len(cameras) - len(found):

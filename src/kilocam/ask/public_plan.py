@@ -21,6 +21,7 @@ from kilocam.ask.plan import (
     Intent,
     QuestionPlan,
     RelatedEvent,
+    Topic,
     UnsupportedQuestion,
 )
 from kilocam.core.languages import translate
@@ -138,6 +139,11 @@ class Plan(PlanPart):
     action: Annotated[
         bool, Field(description="For `event` and `summary`: what is the newest match doing?")
     ] = False
+    look: Annotated[
+        _Word, Field(description="An open question about the picture of the newest match.")
+    ] = ""
+    limit: Annotated[int, Field(ge=0, description="For `find`: list only so many.")] = 0
+    topic: Annotated[Topic, Field(description="For `cameras`: what else is asked.")] = ""
     changes: Annotated[
         bool, Field(description="With `further.state_box`: only a change to the state counts.")
     ] = False
@@ -167,6 +173,9 @@ def to_public(plan: QuestionPlan) -> Plan:
         per=plan.per,
         ever=plan.ever,
         action=plan.action,
+        look=plan.look,
+        limit=plan.limit,
+        topic=plan.topic,
         changes=plan.changes,
         related=_public_related(plan.related) if plan.related else None,
     )
@@ -198,6 +207,9 @@ def from_public(plan: Plan, *, cameras: Sequence[str | NamedCamera], now_us: int
         per=plan.per,
         ever=plan.ever,
         action=plan.action,
+        look=plan.look,
+        limit=plan.limit,
+        topic=plan.topic,
         changes=plan.changes,
         **options,
     )

@@ -20,10 +20,16 @@ from kilocam.ask.grammar.conditions import (
     read_hits,
     read_sequence,
 )
-from kilocam.ask.grammar.follow_ups import read_event_question, read_neighbour
+from kilocam.ask.grammar.follow_ups import read_event_question, read_neighbour, read_open_question
 from kilocam.ask.grammar.idioms import remove_politeness, remove_request
 from kilocam.ask.grammar.recognition.sentences import read_recognised
-from kilocam.ask.grammar.refusals import NO_COMPARISON, TOO_MUCH, check_plan, refusal
+from kilocam.ask.grammar.refusals import (
+    NO_COMPARISON,
+    TOO_MUCH,
+    check_plan,
+    refusal,
+    refuse_two_questions,
+)
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.imported_scope import name_film
 from kilocam.ask.plan import NO_CONDITION, Intent, QuestionPlan
@@ -35,6 +41,11 @@ from kilocam.fleet.rules import CameraZone
 
 MAX_LENGTH = 500
 EVENT_ID = re.compile(r"\b[0-9a-f]{8}-(?:[0-9a-f]{4}-){3}[0-9a-f]{12}\b")
+_TOPICS = re.compile(
+    r"(help|what (?:\w+ ){0,4}(?:can|could|should) (?:i ask(?: you)?|you (?:do|answer)))"
+    r"|(?:how far back|.*\boldest)(?: (?:do|does|can|i|we|my|our|the|you))* "
+    r"(?:footage|recording|video)s?(?: (?:go|reach|i|we|you|have))*"
+)
 
 
 def parse_question(
@@ -82,6 +93,8 @@ def parse_question(
         setup=setup,
     )
     asked = remove_politeness(asked)
+    if not is_alert and (found := _TOPICS.fullmatch(remove_request(asked).rstrip("?.! "))):
+        return QuestionPlan(intent=Intent.CAMERAS, topic="help" if found[1] else "oldest footage")
     if films := list_films(context.cameras):
         asked = name_film(
             asked, films, context.cameras, has_cited=bool(previous and previous.cited)
@@ -98,6 +111,7 @@ def parse_question(
 
 
 def _read_question(sentence: str, context: QuestionContext) -> QuestionPlan:
+    refuse_two_questions(sentence)
     text, unit, wants_none = cut_breakdown(sentence)
     plan = (
         read_sequence(text, context, _read_one)
@@ -119,6 +133,8 @@ def _read_one(sentence: str, context: QuestionContext) -> QuestionPlan:
     ):
         return earlier
     plain = read_clause(text, context)
+    if plan := read_open_question(plain, context):
+        return plan
     clause = intents.read_special_intent(plain)
     is_whole = clause.plan.intent is Intent.BUSIEST or (
         clause.plan.asks_who and bool(plain.plan.cameras or plain.plan.from_us)

@@ -112,8 +112,6 @@ class QuestionReader:
         """The model that has reworded the question."""
         self.missing_model = ""
         """The model of the catalogue that could have done so."""
-        self.is_guess = False
-        """It is a question in a language that Kilocam lacks, so a search does not answer it."""
         self.is_whole = False
         """After `read`: the grammar has read every word, and has neither dropped nor guessed."""
 
@@ -177,7 +175,9 @@ class QuestionReader:
                     f"{translate('I cannot tell which camera shows {place}.', place=name)} {text}"
                 )
             return text, _list_choices(error, self._corrected, sentence)
-        text = join_parts(text if text[-1] in ".?'" else f"{text}.", self.note)
+        may_help = not (self._has_tools or self.is_request or isinstance(error, ImpossibleQuestion))
+        more = translate("A connected language model understands free questions, in any language.")
+        text = join_parts(text if text[-1] in ".?'" else f"{text}.", self.note or more * may_help)
         near = _list_near_questions(sentence, self._parser.context, is_alert=self.is_request)
         has_sentence = 0 < len(self._typed) <= MAX_LENGTH
         for question in await asyncio.to_thread(list[str], near) if has_sentence else ():
@@ -304,12 +304,12 @@ class QuestionReader:
         return await resolve_plates(with_sound_words(read), self._finder.data)
 
     async def _plan_for_other_language(self) -> QuestionPlan:
-        text = self._typed.lower()
+        if re.search("[?\u061f]", text := self._typed.lower()):  # a search answers no question
+            raise refusal(translatable("I don't know this language."))
         self.note = translate(
             "I don't know this language, so I did not understand its times and places. I searched "
             "for it as a description."
         )
-        self.is_guess = any(mark in text for mark in "?\u061f")
         words = tuple(text[:MAX_LENGTH].split()[:MAX_REMAINDER_WORDS])
         return await self._load(Plan(intent=Intent.FIND, words=words, options=("is_foreign",)))
 

@@ -259,7 +259,6 @@ class AskService:
         return replace(
             reply,
             answer=join_parts(reply.answer, mark_doubt(Doubt.GUESS, reader.note)),
-            refused=reply.refused or reader.is_guess,
             read_as=reader.read_as,
             by=reader.model_name if reader.model_name and reply.by == BUILT_IN else reply.by,
         )

@@ -1,17 +1,21 @@
-"""Words the answers about the state and the faults of cameras."""
+"""Words the answers about Kilocam itself: cameras, their faults and footage, and what to ask."""
 
 from collections.abc import Sequence
 
+from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.plan import QuestionPlan
 from kilocam.ask.reads.types import CameraState
 from kilocam.ask.text_format import (
     format_camera,
     format_clock,
     format_clock_with_zone,
+    format_day_and_time,
     format_range,
+    join_first,
+    join_parts,
 )
-from kilocam.ask.types import Reply
-from kilocam.ask.wording.event_text import english_or, quote
+from kilocam.ask.types import Reply, Suggestion
+from kilocam.ask.wording.event_text import english_or, name_class, quote, quote_all
 from kilocam.core.languages import translate, translate_count, translate_term
 from kilocam.events.types import Event
 
@@ -28,6 +32,48 @@ def answer_camera_status(plan: QuestionPlan, cameras: Sequence[CameraState]) -> 
     if states:
         answer += f": {'; '.join(states)}"
     return Reply(answer=f"{answer}.", coverage=translate("What recorders say of the cameras now."))
+
+
+def describe_abilities(finder: EventFinder) -> Reply:
+    """Answer "what can I ask?" with examples for the caller's cameras."""
+    first, last = (
+        translate("at {cameras}", cameras=format_camera(finder.names[at])) if finder.names else ""
+        for at in (0, -1)
+    )
+    people, cars = name_class("person", 2), name_class("car", 2)
+    questions = [
+        join_parts(translate("What happened"), translate("yesterday")),
+        join_parts(translate("Number of {things}", things=people), first, translate("today")),
+        join_parts(translate("Show me {things}", things=cars), last),
+        join_parts(translate("Notify me of {things}", things=people), first),
+    ]
+    text = translate(
+        "I find, count and compare what your cameras saw and heard, sum up a time, and propose "
+        "alerts."
+    )
+    examples = translate("You can ask, for example: {question}.", question=quote_all(questions))
+    return Reply(
+        answer=join_parts(text, examples),
+        coverage=translate("Nothing was checked."),
+        suggestions=tuple(Suggestion(label=each, question=each) for each in questions),
+    )
+
+
+async def find_oldest(finder: EventFinder) -> Reply:
+    """Say how far back the footage goes."""
+    asked = {each: finder.added_us[each] for each in finder.names[:_MAX_SHOWN]}
+    found = sorted((await finder.data.oldest_footage(asked)).items(), key=lambda each: each[1])
+    times = [f"{format_camera(id_)} ({format_day_and_time(at_us)})" for id_, at_us in found]
+    rest = len(finder.names) - len(asked)
+    coverage = translate_count(rest, "{count} camera not checked.", "{count} cameras not checked.")
+    text = join_parts(
+        translate("The oldest footage: {first}.", first=times[0])
+        if times
+        else translate("I found no footage."),
+        coverage if rest else "",
+        translate("Next: {others}.", others=join_first(times[1:], _MAX_SHOWN)) if times[1:] else "",
+    )
+    return Reply(answer=text, coverage=translate("Only the start of the footage was looked up."))
 
 
 def _count_cameras(

@@ -128,12 +128,24 @@ async def find_busiest(finder: EventFinder, plan: QuestionPlan, limit_s: float) 
                 totals[key] += count
     if not totals:
         raise UnsupportedQuestion(translate("Too little was recorded to name the quietest."))
-    ranked = sorted(totals, key=lambda key: (totals[key] * (1 if plan.fewest else -1), key))
+    names = {key: _name_part(key, bounds, plan, finder.now_us) for key in sorted(totals)}
+    if plan.ever and plan.unit == "hour":  # a habit: the same hours of all days count together
+        names = {key: _name_hour(bounds[key[1]], finder.zone) for key in names}
+    sums = Counter[str]()
+    for key, name in names.items():
+        sums[name] += totals[key]
+    sign = 1 if plan.fewest else -1
+    ranked = sorted(names, key=lambda key: (sign * sums[names[key]], sign * totals[key]))
     shown = [
-        f"{_name_part(key, bounds, plan, finder.now_us)} ({totals[key]})"
-        for key in ranked[:_SHOWN]
-        if totals[key] or plan.fewest
-    ]
+        f"{name} ({sums[name]})"
+        for name in dict.fromkeys(names[key] for key in ranked)
+        if sums[name] or plan.fewest
+    ][:_SHOWN]
+    camera, part = ranked[0]
+    if camera and not plan.fewest and found.has_all and found.events:
+        own = (each.start_us for each in found.events if each.camera == camera)
+        for hour, _ in Counter(_name_hour(each, finder.zone) for each in own).most_common(1):
+            shown[0] = translate("{what}, most of all from {range}", what=shown[0], range=hour)
     text = join_parts(
         translate("Quietest: {first}.", first=shown[0])
         if plan.fewest
@@ -143,7 +155,6 @@ async def find_busiest(finder: EventFinder, plan: QuestionPlan, limit_s: float) 
         found.missing_text,
         note,
     )
-    camera, part = ranked[0]
     best = replace(found, from_us=bounds[part], to_us=bounds[part + 1])
     if not found.has_all:
         narrowed = replace(plan, intent=Intent.FIND, cameras=(camera,) if camera else plan.cameras)
@@ -184,6 +195,15 @@ async def count_for_each(finder: EventFinder, plan: QuestionPlan, limit_s: float
         headline = f"{matches}: {join_first(listed, _MAX_LISTED)}." if listed else f"{matches}."
         if len(unsure) == len(totals):
             headline = translate("I can't tell.")
+        elif plan.per != "camera":
+            mean = f"{sum(totals.values()) / len(totals):.1f}".split(".")
+            average = translate(
+                "On average {number} a day."
+                if plan.per == "day"
+                else "On average {number} an hour.",
+                number=translate("{whole}.{tenths}", whole=mean[0], tenths=mean[1]),
+            )
+            note = join_parts(average, note)
     details = join_parts(found.missing_text if unsure else "", note)
     cited = () if plan.fewest and empty else found.events
     reply = divided_reply(finder, found, cited, headline=headline, doubt=doubt, details=details)
@@ -235,7 +255,7 @@ def _is_covered(found: PlanResult, key: tuple[str, int], bounds: Sequence[int]) 
 
 def _divide_period(finder: EventFinder, plan: QuestionPlan) -> tuple[QuestionPlan, list[int]]:
     """Return the plan with a period that suits its unit, and the bounds of the parts."""
-    if plan.from_us is None and plan.unit == "day":
+    if plan.from_us is None and (plan.unit == "day" or plan.ever):
         # Footage is checked for 168 hours, and a count for each day needs that of all of them.
         back = _DEFAULT_DAYS - bool(plan.per)
         day = _local(finder.now_us, finder.zone).date() - timedelta(days=back)
@@ -276,6 +296,11 @@ def _name_part(key: tuple[str, int], bounds: Sequence[int], plan: QuestionPlan, 
         return format_camera(camera)
     span = bounds[part], bounds[part + 1]
     return format_period(*span, now_us) if plan.unit == "day" else format_range(*span)
+
+
+def _name_hour(at_us: int, zone: tzinfo) -> str:
+    hour = _local(at_us, zone).hour
+    return translate("{start} to {end}", start=f"{hour:02}:00", end=f"{hour + 1:02}:00")
 
 
 def split_time(from_us: int, to_us: int, unit: str, zone: tzinfo) -> list[int]:

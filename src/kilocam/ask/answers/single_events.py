@@ -8,6 +8,7 @@ from kilocam.ask.answers.actions import translate_caption
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.pictures import check_pictures, describe_verdict
 from kilocam.ask.caller_data import ToolRefused
+from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion, is_present
 from kilocam.ask.plan_result import MAX_CITATIONS
 from kilocam.ask.reliable_events import is_doubtful
@@ -25,6 +26,8 @@ from kilocam.events.kinds.model_states import VISION_MODEL
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event, EventFilter
 
+_MAX_COMPARED, _MAX_VISITS = 50, 3
+
 
 async def answer_about_event(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> Reply:
     """Answer a plan that names an event.
@@ -34,7 +37,8 @@ async def answer_about_event(finder: EventFinder, plan: QuestionPlan, limit_s: f
     """
     with _refuse_unknown_event():
         if plan.intent is Intent.SIMILAR:
-            text, cited = await (_follow if plan.route else _find_similar)(finder, plan)
+            find = _find_visits if plan.ever else _follow
+            text, cited = await (find if plan.route else _find_similar)(finder, plan)
             return _reply(finder, text, cited)
         event = await finder.data.event(plan.event)
     if plan.intent is Intent.ANY and plan.has_conditions:
@@ -143,6 +147,35 @@ async def _find_similar(finder: EventFinder, plan: QuestionPlan) -> tuple[str, l
         return translate("There is nothing to compare it with yet."), []
     text = translate("Most alike, 1 is the same picture: {events}.", events=listed)
     return text, [each.event for each in found]
+
+
+async def _find_visits(finder: EventFinder, plan: QuestionPlan) -> tuple[str, list[Event]]:
+    """Answer "was he here before?": a route covers only two hours."""
+    event = await finder.data.event(plan.event)
+    if event.plate:  # it tells more than the looks
+        text, cited = await _follow(finder, plan)
+        if cited != [event]:
+            return text, cited
+    others = [
+        other
+        for other in (e.event for e in await finder.data.similar_events(event.id, _MAX_COMPARED))
+        if (
+            other.end_us < event.start_us
+            if plan.route == "before"
+            else other.start_us > event.end_us
+        )
+        and other.camera in (plan.cameras or finder.names)
+        and (plan.from_us or 0) <= other.start_us <= (plan.to_us or finder.now_us)
+    ][:_MAX_VISITS]
+    if not others:
+        return translate("I found no similar sighting, but can miss one."), [event]
+    listed = "; ".join(map(describe_event, others))
+    doubt = mark_doubt(
+        Doubt.MODEL, translate("Similar looks do not prove that it is the same one.")
+    )
+    return join_parts(
+        translate("Perhaps. These look most alike: {events}.", events=listed), doubt
+    ), others
 
 
 async def _follow(finder: EventFinder, plan: QuestionPlan) -> tuple[str, list[Event]]:

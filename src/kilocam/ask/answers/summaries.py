@@ -47,6 +47,7 @@ from kilocam.events.weak_classes import is_weak
 _SHOWN = 5
 """Items of each section, at most."""
 _CLASSES_OF_INCIDENT = 3
+_DAWN_HOUR = 5
 _MAX_DAYS = 8
 """Only the last days of a period are searched for the unusual: each takes up to a second."""
 
@@ -136,11 +137,23 @@ async def _find_unusual(finder: EventFinder, found: PlanResult) -> SummarySectio
         text = translate(
             "I can't tell what is unusual: that needs {days} days before.", days=MIN_DAYS
         )
+    at_night = [
+        each
+        for each in found.events
+        if found.plan.unusual
+        and each.label == "person"
+        and not is_weak(each)
+        and datetime.fromtimestamp(each.start_us // SECOND_US, finder.zone).hour < _DAWN_HOUR
+    ][:_SHOWN]
+    if at_night:  # these need no days to compare with
+        listed = "; ".join(map(describe_event, at_night))
+        text = join_parts(translate("In the small hours: {list}.", list=listed), text)
     if 0 < compared_count < day_count:
         text += " " + translate(
             "Only {count} of {total} days could be compared.", count=compared_count, total=day_count
         )
-    return SummarySection(kind="unusual", text=text, events=[e.event for e, _ in shown if e.event])
+    events = [*at_night, *(each.event for each, _ in shown if each.event)]
+    return SummarySection(kind="unusual", text=text, events=events)
 
 
 def _concerns(found: PlanResult, anomaly: DigestAnomaly, day: date, zone: tzinfo) -> bool:

@@ -88,7 +88,8 @@ _COUNTS_EACH = re.compile(
     rf"\b(?:(?:for|on|at|in|by) )?(?:each|every) {_UNIT}\b|\b(hourly|daily)\b"
 )
 _COUNTS = re.compile(
-    r"\b(?:how many|counts?|numbers?|totals?|tally|break (?:(?:it|that) )?down|breakdown|hourly)\b"
+    r"\b(?:how many|counts?|numbers?|totals?|tally|break (?:(?:it|that) )?down|breakdown|hourly"
+    r"|(?:on )?average)\b"
 )
 _WHICH = re.compile(
     r"^(?:(?:on|at|in|during) )?(?:which|what|(?:(?:was|were|is|are) there )?(?:any|an?)|were there"
@@ -229,7 +230,7 @@ def _begins_with_class(words: str) -> bool:
 
 def cut_breakdown(text: str) -> tuple[str, Unit, bool]:
     """Return a question for one count, its unit, and whether only units without any are wanted."""
-    if '"' in text or "average" in text:
+    if '"' in text:
         return text, "", False
     which = _WHICH.match(text)
     if which and not (_OF_CAMERAS.search(text) or _GARMENT.search(text)):

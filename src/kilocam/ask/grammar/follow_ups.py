@@ -27,6 +27,7 @@ from kilocam.ask.grammar.noun_phrases import split_words
 from kilocam.ask.grammar.refusals import NO_DATE, NO_RELATION, NOT_UNDERSTOOD, refusal
 from kilocam.ask.grammar.schedules.ranges import join_ranges, subtract_ranges
 from kilocam.ask.grammar.subjects import is_content
+from kilocam.ask.grammar.times import NAMES_DAY
 from kilocam.ask.plan import (
     FOOTAGE_INTENTS,
     TEXT_CLASSES,
@@ -43,14 +44,13 @@ from kilocam.events.search.named_cameras import is_place
 from kilocam.events.search.query_parser import similar_labels
 from kilocam.events.search.vocabulary import COLOURS, SOUND_WORDS
 
-_NO_PREVIOUS = translatable("I don't remember earlier questions, so please ask in full.")
 _MARKER = re.compile(
     r"^(?:(?:(?:what|how) about|what of|and|then|also|but|only|just|now|no|i meant?"
     r"|make (?:it|that)"
     r"|(?:do )?(?:the )?same(?: thing| question| again| search)?|(?:narrow|limit|filter"
     r"|restrict)(?: it| that)?(?: down)?(?: to| by)?|try|plus|check(?= (?:all|every|the other))"
-    r"|do(?= (?:\w+day|th(?:e|is|at)|last|\w+s)\b))\b(?! one\b| now\b),? )+|,? (?:only|instead|too"
-    r"|as well)(?=\W{0,3}$)|(?:(?<=^show )|(?<=^show me ))(?:only|just) "
+    r"|do(?= (?:\w+day|th(?:e|is|at)|last|\w+s(?=\W*$))\b))\b(?! one\b| now\b),? )+"
+    r"|,? (?:only|instead|too|as well)(?=\W{0,3}$)|(?:(?<=^show )|(?<=^show me ))(?:only|just) "
 )
 _ADDS = re.compile(r"\b(?:also|too|as well|plus)\b")
 _EXCEPTS = re.compile(r"^(?:and |but )?(?:not|never|except|excluding|outside|out of)\b")
@@ -72,13 +72,23 @@ SHOW = re.compile(
     r"^(?:clips|videos|pictures|footage)\?$|"
     r"^(?:show|list|any)(?: me| us)?(?: (?:them|all|more|others?|the|clips|videos|pictures))*\W*$"
 )
-_NAMES_DAY = re.compile(r"day\b|\b(?:this|last|past|since|ago|tonight|overnight|on|week\w*|now)\b")
 
 _POINTER = re.compile(
     rf"\b(?:that|this|the same) (?:(?:{'|'.join(COLOURS)}) )?([a-z]+)"
     r"|\b(?:it|its|he|she|him|his|her|they|them|that|this)\b|\bthe (?:clip|video|picture)\W*$"
 )
 _WEATHER = re.compile(r"\bit (?:still )?(?:rain|snow|dark|light|fog|sunny|wet|icy|cloudy)")
+_OPEN = re.compile(
+    r"wh(?:at|ich) (?:(?:kind|type|sort|breed|make|model|brand|species) of |(?=(?:animal|bird) ))"
+    r"(?!\w+s\b(?<!bus)|people)(.+)"
+    r"|what (?:is|was|did|does|(?:are|were)(?= they)) (.+?) (?:wearing|carrying|holding|look like)"
+    r"((?: (?:at|in|on|near) (?:the )?~.*)?)\W*$"
+    r"|describe (the (?!\w+s\b|people).+)"
+    r"|(?:is|was) ((?:the|that|this|it|s?he)\b.*?)(?<! the)(?<! an)(?<! a)(?<!with) "
+    r"(?:an? )?\w+ or (?:an? )?\w+\W*$"
+    rf"|(?:was|did) {_WEATHER.pattern}\w*(.*)"
+)
+"""Questions for what a picture shows; the groups name its event."""
 _Route = Literal["", "after", "before"]
 _ROUTES: tuple[tuple[str, _Route], ...] = (
     (
@@ -120,8 +130,9 @@ def previous_plan(context: QuestionContext) -> QuestionPlan:
         ImpossibleQuestion: there is none.
     """
     if context.previous is None:
-        raise refusal(_NO_PREVIOUS, ImpossibleQuestion)
-    plan = replace(context.previous, event="", cited="", route="", action=False)
+        reason = translatable("I can't tell what this refers to, and remember no earlier question.")
+        raise refusal(reason, ImpossibleQuestion)
+    plan = replace(context.previous, event="", cited="", route="", action=False, look="", topic="")
     is_about_one = plan.intent in (Intent.EVENT, Intent.SIMILAR)
     return replace(plan, intent=Intent.FIND) if is_about_one else plan
 
@@ -274,7 +285,7 @@ def _on_same_day(own: QuestionPlan, clause: Clause, context: QuestionContext) ->
     plan = previous_plan(context)
     if own.from_us is None or own.now or plan.from_us is None or plan.to_us is None:
         return own
-    if _NAMES_DAY.search(clause.original) or not re.search(r"ing\b|noon|night|\d", clause.original):
+    if NAMES_DAY.search(clause.original) or not re.search(r"ing\b|noon|night|\d", clause.original):
         return own
     if plan.to_us - plan.from_us > DAY_US + HOUR_US:
         hours = read_clause(clause.original, context, Intent.ALERT).plan.hours
@@ -340,18 +351,18 @@ def read_event_question(clause: Clause, context: QuestionContext) -> QuestionPla
         raise refusal(NOT_UNDERSTOOD)
     for pattern, route in _ROUTES:
         if re.search(pattern, clause.text):
-            return replace(
-                clause.plan, intent=Intent.SIMILAR, labels=plan.labels, event=event, route=route
-            )
+            ever = bool(route) and not clause.text.startswith("wh")  # a visit, not a way
+            found = replace(clause.plan, intent=Intent.SIMILAR, labels=plan.labels, ever=ever)
+            return replace(found, event=event, route=route)
     intent = named_intent(text)
-    if re.search(r"\b(?:they|them)\b", clause.text) or intent is Intent.COUNT:
+    if _means_several(clause.text, context) or intent is Intent.COUNT:
         return read_fragment(replace(clause, text=text), context, "")
     plan = replace(plan, event=event)
     if text.startswith("who"):
         return replace(plan, intent=Intent.FIND, asks_who=True)
     if ACTION.match(text) or re.fullmatch(r"what \w+ do\W*", text):
         return replace(plan, intent=Intent.EVENT, action=True)
-    if _DETAILS.match(text) or re.fullmatch(r"what \w+ (?:carrying|holding|look like)\W*", text):
+    if _DETAILS.match(text):
         return replace(plan, intent=Intent.EVENT)
     own = read_things(replace(clause, text=text))
     if intent is Intent.ANY and own.colours and not own.description and not own.labels:
@@ -369,6 +380,31 @@ def read_event_question(clause: Clause, context: QuestionContext) -> QuestionPla
     if text.startswith("when"):
         return replace(plan, intent=Intent.WHEN)
     return replace(plan, intent=intent if intent in _ABOUT_EVENT else Intent.EVENT)
+
+
+def _means_several(text: str, context: QuestionContext) -> bool:
+    asked = context.previous
+    is_one = asked and (asked.event or asked.action or asked.intent in (Intent.FIRST, Intent.LAST))
+    return not is_one and bool(re.search(r"\b(?:they|them)\b", text))
+
+
+def read_open_question(clause: Clause, context: QuestionContext) -> QuestionPlan | None:
+    """Return the plan of "what kind of truck was it?"; None for other sentences."""
+    found = _OPEN.match(clause.text)
+    if not found or _means_several(clause.text, context):
+        return None
+    text = " ".join(filter(None, found.groups()))
+    own = read_things(replace(clause, text=re.sub(r"\b(?:that|this|it)\b", "", text)))
+    event, asked = _cited_id(context), context.previous
+    is_named = own.cameras or own.from_us or own.words or own.colours
+    if asked and event and not is_named and set(own.labels) <= set(asked.labels or own.labels):
+        labels = () if _WEATHER.search(clause.text) else own.labels or asked.labels
+        own = replace(previous_plan(context), event=event, labels=labels, versus=None, per="")
+    elif own.searches_text or not (own.labels or (own.cameras and own.from_us and not own.words)):
+        return None
+    intent = Intent.EVENT if own.event else Intent.SUMMARY
+    intent = Intent.COLOUR if named_intent(clause.text) is Intent.COLOUR else intent
+    return replace(own, intent=intent, look=clause.original, asks_who=False, present=False)
 
 
 def _names_other_object(clause: Clause, context: QuestionContext) -> bool:

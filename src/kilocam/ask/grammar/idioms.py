@@ -148,10 +148,10 @@ _CAMERAS = compile_replacements(
 _VAGUE_NUMBER = r"(?:no|many|(?:a )?lots? of|(?:a )?few|several|enough)"
 _QUESTIONS = compile_replacements(
     (
-        rf"\b(?:the )?(?:last|latest|newest) (?!one\b|.*at once)(?:\d+|few|couple of"
+        rf"\b(?:the )?(?:last|latest|newest|most recent) (?!one\b|.*at once)(\d+|few|couple of"
         rf"|{'|'.join(NUMBERS)}) "
         r"(?!(?:\w+ ){0,3}(?:second|sec|minute|min|hour|hr|h|day|night|week|month)s?\b)",
-        "recent ",
+        r"recent \1 ",
     ),
     (
         r"^what (?:did|have) (?:i|we) miss(?:ed)?\b"
@@ -193,7 +193,7 @@ _QUESTIONS = compile_replacements(
         "summary",
     ),
     (r"^was it an? (?:quiet|calm|busy|normal) (?=night|morning|day|week)", "summary of the "),
-    (r"\b(?:incidents?|alerts)\b", "activity"),
+    (r"\b(?:incidents?|(?<!my )alerts(?! do| are))\b", "activity"),
     (r"^how (?:is|are) (?=.*(?:\bcam(?:era)?s?\b|~))(.+?)(?: doing)?\W*$", r"status of \1"),
     (
         r"\bsystem(?= (?:status|health|working|running|recording))|(?<=status of the )system\b",
@@ -262,7 +262,7 @@ _QUESTIONS = compile_replacements(
     ),
     (r"\bat least (?:one|an?)\b(?! (?:minute|hour))", "a"),
 )
-"""Idioms of whole questions. "Last 5 cars" become "cars", as the newest are shown first."""
+"""Idioms of whole questions."""
 _GO = r"(?:c[ao]mes?|coming|go(?:es|ing|ne)?|went|gets?|getting|got(?:ten)?|walk\w*|dr[io]v\w+)"
 _OWNER = r"(?:an?|the|my|our|his|her|their|any)"
 _COLOUR = f"(?:{'|'.join(sorted(COLOURS.union(COLOUR_NAMES)))})"

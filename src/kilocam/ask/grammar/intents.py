@@ -15,10 +15,11 @@ from kilocam.ask.grammar.refusals import (
 )
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.grammar.subjects import is_content, read_subject
-from kilocam.ask.grammar.times import refuse_unread_time
+from kilocam.ask.grammar.times import USUALLY, refuse_unread_time
 from kilocam.ask.plan import TEXT_CLASSES, Intent, QuestionPlan
 from kilocam.events.search import lexicon
 from kilocam.events.search.named_cameras import CAMERA_MARK, is_place
+from kilocam.events.search.time_parser import NUMBERS
 from kilocam.events.search.vocabulary import (
     CAMERA_WORDS,
     COLOURS,
@@ -29,7 +30,7 @@ from kilocam.events.search.vocabulary import (
 )
 
 _INTENTS = (
-    (Intent.COUNT, r"\bhow (?:many(?! cam(?:era)?s?\b)|often)\b|\bcount\b|\bnumber of\b"),
+    (Intent.COUNT, r"\bmany\b(?! cam(?:era)?s?\b)|\bhow often\b|\bcount\b|\bnumber of\b"),
     (Intent.HOW_LONG, r"\bhow long\b|\bhow much time\b|\bduration\b"),
     (Intent.WHICH_CAMERA, r"\b(?:which|what|how many)(?: of (?:the|my|our))? cam(?:era)?s?\b"
      r"|^where\b"),
@@ -70,6 +71,7 @@ _MAY_BE_PRESENT = (Intent.COUNT, Intent.ANY, Intent.WHICH_CAMERA)
 _PRESENT_TENSE = re.compile(r"\b(?:is|are)\b(?!.*\b(?:was|were|did|been)\b)")
 _QUESTION_WORD = re.compile(r"(?:wh(?:at|en|ere|ich|om)|how|tell|i|you)\b")
 _RECENT = re.compile(r"\b(?:recent(?:ly)?|new)\b")
+_LIMIT = re.compile(rf"(?<=\brecent )(\d{{1,4}}|few|couple of|{'|'.join(NUMBERS)}) ")
 _ONE_PERSON = re.compile(
     r"\bthe (?!last |first )(?:\w+ )?(?:man|woman|boy|girl|lady|guy|gentleman|child|kid)\b"
 )
@@ -101,11 +103,17 @@ def read_special_intent(clause: Clause) -> Clause:
         text, plan = _PEAK.sub(" ", text), replace(plan, intent=Intent.PEAK)
     elif (found := _BUSIEST.search(text)) and not re.search(r"\bcolou?r|\bcommon\b", text):
         fewest = bool(re.search("quiet|calm|slow|least|fewest", found[0]))
-        plan = replace(plan, intent=Intent.BUSIEST, unit=_unit(text), fewest=fewest)
+        ever = plan.ever or not (plan.from_us or re.search(r"\b(?:was|were|did|had)\b", text))
+        plan = replace(plan, intent=Intent.BUSIEST, unit=_unit(text), fewest=fewest, ever=ever)
         text = _UNITS.sub(" ", _BUSIEST.sub(" ", text))
     elif re.search(r"\bunusual\b", text):
-        text = re.sub(r"\bunusual\b", " ", text)
-        plan = replace(plan, intent=Intent.SUMMARY, unusual=True)
+        text, plan = (
+            text.replace("unusual", " "),
+            replace(plan, intent=Intent.SUMMARY, unusual=True),
+        )
+    elif (found := _LIMIT.search(text)) and named_intent(text) in (None, Intent.FIND):
+        limit = int(found[1]) if found[1].isdigit() else NUMBERS.get(found[1], 5)
+        text, plan = _LIMIT.sub("", text), replace(plan, limit=limit, newest_first=True)
     else:
         text = _WHICH_DAY.sub("when", text)
         plan = replace(plan, intent=named_intent(text) or Intent.FIND)
@@ -182,6 +190,8 @@ def finish_question(clause: Clause, plan: QuestionPlan, context: QuestionContext
     if plan.labels and ACTION.match(text):
         return replace(plan, intent=Intent.SUMMARY, action=True)
     intent = plan.intent
+    if intent is Intent.WHEN and re.search(USUALLY, text):
+        intent = Intent.BUSIEST
     if intent is Intent.SUMMARY and SOUND_WORDS.intersection(plan.words):
         intent = Intent.FIND if text.startswith("wh") else Intent.ANY
     if intent is Intent.SUMMARY and not has_subject and plan.words:
@@ -197,7 +207,7 @@ def finish_question(clause: Clause, plan: QuestionPlan, context: QuestionContext
     return replace(
         apply_order(text, plan),
         one=bool(plan.colours and _ONE_PERSON.search(text)),
-        newest_first=plan.from_us is not None and bool(_RECENT.search(text)),
+        newest_first=bool(_RECENT.search(text)),
         present=intent in _MAY_BE_PRESENT and bool(is_present),
     )
 

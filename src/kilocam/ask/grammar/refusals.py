@@ -14,7 +14,9 @@ from kilocam.ask.plan import (
     QuestionPlan,
     UnsupportedQuestion,
 )
-from kilocam.core.languages import ENGLISH, current_language, translatable, translate
+from kilocam.core.languages import translatable, translate
+from kilocam.core.languages.formats import quote
+from kilocam.events.search.back_translation import translate_phrase_back
 
 NOT_UNDERSTOOD = translatable("I don't understand the question.")
 TOO_MUCH = translatable("That is too much at once. Please ask in fewer words.")
@@ -29,7 +31,8 @@ NO_LIST = translatable("Name one plate, or a list of plates that exists.")
 NO_SEQUENCE = translatable("An alert can neither count nor wait for one thing after another.")
 ONE_AT_A_TIME = translatable("These are two alerts. Make one for each.")
 WHO = translatable("I can't tell who somebody is.")
-_FUTURE = translatable("I can't tell what will happen.")
+UNREAD_WORDS = translatable("I don't understand {words} here.")
+_ONE_QUESTION = translatable("Please ask one question at a time.")
 _COMMAND = (
     r"^(?:delete|remove|erase|wipe|stop(?! sign)|start(?! alert| notif| tell)|restart|disable"
     r"|enable|turn|switch|add(?! up)|create|change|set|(?:open|close|record|sound) (?:the|my|all)"
@@ -41,13 +44,17 @@ _COMMAND = (
     r"|put plate|order|buy|book)\b"
 )
 _IMPOSSIBLE = (
+    (r"^(?:keep|save|preserve|protect|hold|export|download|do not delete)\b(?! an eye| me| watch)"
+     r".*\b(?:footage|video|clip|recording)s?\b",
+     translatable('To keep footage, open the camera at that time and press "Save a clip". The clip '
+                  'then stays in a case under "Saved", where you can also download it.')),
     (_COMMAND, translatable("I can only answer questions, not change, send or switch anything.")),
     (r"\b(?:address|phone number|password|salary|criminal|religion|nationality|ethnicity|married"
      r"|registered|insur(?:ed|ance)|immigra\w+|pregnant|instagram|revenue|invoice|weigh\w*|costs?"
      r"|temperature|for a living)\b(?!.*\b(?:said|mentioned))|^where do(?:es)? .* (?:live|work)\b"
      r"|^how much (?:did|does|do|was|is|money)\b|^what (?:is|was) in(?:side)? th\w+ (?:\w+ )?(?:box"
      r"|pa[cr])",
-     translatable("Cameras do not show that. I can tell what was seen, read and heard.")),
+     translatable("I can tell only what was seen, read and heard, and nothing about {words}.")),
     (r"\bwhose\b|\bfaces?\b(?! (?:mask|cover))(?<!covered face)|recogni[sz]|\bidentify\b"
      r"|\bname of\b|(?:'s|\bhis|\bher|\btheir) names?\b|\bwho owns\b", WHO),
     (r"\b(?:my|our) (?:\w+ )?(?:son|daughter|kids?|child(?:ren)?|baby|wife|husband|partner|mother"
@@ -63,24 +70,22 @@ _IMPOSSIBLE = (
     (r"\bpermi(?:t\w*|ssion)\b|\ballowed\b|\b(?:un)?authori[sz]|\b(?:il)?legal|\btrespass"
      r"|\bsupposed to\b", translatable("I can't tell who is allowed to be where.")),
     (r"^why\b|\bbecause\b", translatable("I can't tell why something happened.")),
-    (r"\bwill\b|\bgoing to (?!the\b|~)|\bpredict|\bforecast|\bexpect", _FUTURE),
+    (r"\bwill\b|\bgoing to (?!the\b|~)|\bpredict|\bforecast|\bexpect",
+     translatable("I can't tell what will happen.")),
 )  # fmt: skip
 _UNSUPPORTED = (
-    (r"^(?:make|write|help|explain|order|what time is it)\b|\bare you\b|\bcan (?:you do|i ask)\b",
-     NOT_UNDERSTOOD),
+    (r"^(?:make|write|help|explain|order|what time is it)\b|\bare you\b", NOT_UNDERSTOOD),
     (r"\b(?:notif\w+|alert(?:ed)?|warn(?:ed)?|ping|remind|let \w+ know|keep an eye)\b",
      translatable("No alert was made. For one, write 'tell me when somebody is at the door'.")),
-    (r"\bhow (?:fast|tall|old|heavy|big|large|far|warm|cold|hot|much (?:money|is|does))\b",
-     translatable("I can't measure that.")),
-    (r"\baverage\b|\bat once\b|\bsame time\b|\b(?:per|each|by) (?:second|minute|hour|day|week)\b"
+    (r"\bhow (?:fast|tall|old|heavy|big|large|far|warm|cold|hot|much (?:money|is|does))\b"
+     r"|\bup or down\b|\bgo(?:ing|ne) (?:up|down)\W*$|\brepeatedly\b"
+     r"|\baverage\b|\bat once\b|\bsame time\b|\b(?:per|each|by) (?:second|minute|hour|day|week)\b"
      r"|\bmost (?!recent)|\bmaximum\b|\bpeak\b|\bbus(?:y|ier)\b|\bquiet\w*\b|\btrend"
      r"|\bcompare|\bmore\b|\bfewer\b|\bless\b|\bpercent|\bdifference\b|\b(?:un)?usual\b",
-     NO_COMPARISON),
+     UNREAD_WORDS),
     (r"^(?:is|are|was|were)\b.*\b(?:all ?right|okay|ok|fine|safe|in order)\b",
      translatable("I can't tell how things are, only what was seen, read and heard.")),
-    (r"\bfirst\b.*\blast\b|\blast\b.*\bfirst\b"
-     r"|^(how \w+|when|where|which|what)\b.*\band (?!\1)(?:how|when|where|which|what|why)\b",
-     translatable("Please ask one question at a time.")),
+    (r"\bfirst\b.*\blast\b|\blast\b.*\bfirst\b", _ONE_QUESTION),
     (r"\b(?:just|only|exactly) (?:one|an?|\d+)\b|\b(?:only|single|once|twice|several|multiple)\b"
      r"|\b(?:two|three|four|five|\d+) times\b|\b(?:groups?|couple|pair) of\b|\bcrowds?\b",
      NO_NUMBER),
@@ -99,7 +104,7 @@ _UNSUPPORTED = (
      r"|\b(?:but|besides|excluding|exclude|apart|instead|other|another|same|later|not|except|nobody"
      r"|nothing|none|neither|nor|never|than|while|between|before|after|afterwards|until|since"
      r"|during|followed|together|both|unless|if|alone|again|else)\b",
-     NO_RELATION),
+     UNREAD_WORDS),
 )  # fmt: skip
 _ASKABLE = frozenset(
     {"excluded_classes", "with_classes", "min_count", "rules", "direction", "absence"}
@@ -126,24 +131,32 @@ def is_command(text: str) -> bool:
 
 
 def refuse_impossible(text: str) -> None:
-    """Refuse actions, names, motives and the future; no model may try them."""
-    for pattern, reason in _IMPOSSIBLE:
-        if re.search(pattern, _TOPIC.sub("", text)):
-            raise refusal(reason, ImpossibleQuestion)
+    """Refuse actions, names, motives and the future; no other wording can help."""
+    _refuse_words(_IMPOSSIBLE, _TOPIC.sub("", text), ImpossibleQuestion)
 
 
 def refuse_unsupported(timeless: str) -> None:
-    """Refuse words that change a question, and that were not read.
+    """Refuse words that change a question, and that were not read; `~` is a camera."""
+    _refuse_words(_UNSUPPORTED, timeless, UnsupportedQuestion)
 
-    Args:
-        timeless: the question without its time, with `~` for each camera.
-    """
-    for pattern, reason in _UNSUPPORTED:
-        if found := re.search(pattern, timeless):
-            error = refusal(reason)
-            if reason == NO_RELATION and found[0].isalpha() and current_language() == ENGLISH:
-                error = UnsupportedQuestion(f'I don\'t understand "{found[0]}" here. {error}')
-            raise error
+
+def _refuse_words(
+    reasons: tuple[tuple[str, str], ...], text: str, kind: type[UnsupportedQuestion]
+) -> None:
+    for pattern, reason in reasons:
+        if found := re.search(pattern, text):
+            raise refusal(reason, kind, words=quote(translate_phrase_back(found[0].strip("? "))))
+
+
+def refuse_two_questions(text: str) -> None:
+    """Refuse a second question. The answer about the busiest names its time anyway."""
+    if re.search(
+        r"^(?!.*\b(?:most|busiest)\b.*(?:and when|what time)\W*$)(how many|)(?!and|.*\").+?\w,? "
+        r"and (?:if so,? |at |on |in |tell me )?(?!\1 \w+s\W*$)"
+        r"(?:how|when|where|which|what|who|why|if|whether|did|was (?:it|s?he))\b",
+        text,
+    ):
+        raise refusal(_ONE_QUESTION)
 
 
 def refuse_whole_time(text: str) -> None:

@@ -27,6 +27,7 @@ from kilocam.events.search.clock_times import (
 )
 from kilocam.events.search.lexicon import LINGERING_VERBS
 from kilocam.events.search.time_parser import (
+    MONTH_PATTERN,
     NUMBERS,
     WEEKDAYS,
     parse_time_expression,
@@ -130,6 +131,13 @@ _AT_HOME = re.compile(r"\b(?:while|when|if) (?:i|we) (?:am|are) (?:at )?home\b")
 _NOW = re.compile(r"\b(?:right now|now|currently|at th(?:e|is) moment|at present|rn)\b")
 _TODAY = re.compile(r"\b(?:yet|already|so far|all day)\b")
 _RECURRING_DAYS = re.compile(rf"\b(?:weekend|weekday|workday|{_WEEKDAY})s\b")
+USUALLY = r"\b(?:usually|typically|normally)\b"
+_HABIT = re.compile(rf"{USUALLY}|\bdo(?:es)? (?!you|not|\w+ have)|\bha(?:s|ve) .*\bbeen \w+ing\b")
+"""A question with these is about all days, unless it names some."""
+NAMES_DAY = re.compile(
+    r"day\b|\d-\d\d-|\b(?:this|last|past|since|ago|tonight|overnight|on(?! (?:the )?~)|week\w*|now"
+    rf"|{MONTH_PATTERN}|eve|christmas)\b"
+)
 _TIME = rf"({CLOCK_PATTERN}|\d{{1,2}}\b)"
 _NO_LIMIT = re.compile(r"\b(?:today|from now on|again)\b")
 _BUSINESS = r"(?:the |my |our |normal |regular )*(?:business|office|work(?:ing)?|opening) hours\b"
@@ -158,7 +166,8 @@ _LEFT_OF_ALERT = re.compile(
 _TWO_TIMES = re.compile(r"\b(?:from|between) ((?:\S+ ){1,4}?)(?:and|to|until|till|through) ")
 _UNREAD = re.compile(
     r"\b(?:dawn|dusk|sunrise|sunset|lunch\w*|breakfast|dinner|shift|holidays?|vacation|hours"
-    r"|days|minutes|seconds|late|early|weekdays?|summer|other day)\b"
+    r"|days|minutes|seconds|late|early|weekdays?|summer"
+    r"|(?:other|that|same) day|the day(?= (?:the|an?|when)\b))\b"
 )
 UNREAD_TIME = translatable("I can't tell which time {words} means. Name a day or times of day.")
 
@@ -195,7 +204,7 @@ def read_times(
         return text, plan
     if is_now:
         return text, replace(plan, from_us=now_us - PRESENT_US, to_us=now_us, now=True)
-    if re.search(r"\bever\b", text) and not is_away:
+    if (re.search(r"\bever\b", text) or _HABIT.search(text)) and not is_away:
         return text, replace(plan, ever=True)
     if _TODAY.search(text) and not is_away:
         _, from_us, to_us = parse_time_expression("today", now_us, zone)
@@ -244,7 +253,8 @@ def _read_period(
     text: str, plan: QuestionPlan, now_us: int, zone: tzinfo
 ) -> tuple[str, QuestionPlan]:
     """Read one span, or else hours within several days: "at night this week"."""
-    if _RECURRING_DAYS.search(text):
+    is_habit = _HABIT.search(text) and not NAMES_DAY.search(text)
+    if _RECURRING_DAYS.search(text) or (is_habit and _read_hours(text)[1]):
         text, hours = _read_hours(text)
         text, from_us, to_us = _parse_span(text, now_us, zone)
         from_us, to_us = from_us or now_us - _RECURRING_US, to_us or now_us

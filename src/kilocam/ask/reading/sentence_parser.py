@@ -12,12 +12,12 @@ from kilocam.ask.grammar.alerts import is_alert_request
 from kilocam.ask.grammar.clauses import QuestionContext, find_unknown_place, unknown_camera_error
 from kilocam.ask.grammar.conditions import may_name_rule
 from kilocam.ask.grammar.recognition.states import list_spellings, state_names
-from kilocam.ask.grammar.refusals import NO_COMPARISON, NO_RELATION, refusal
+from kilocam.ask.grammar.refusals import NO_COMPARISON, NO_RELATION, UNREAD_WORDS, refusal
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plate_questions import plan_for_plates, resolve_plates
 from kilocam.ask.question_language import TranslatedQuestion, translate_question
 from kilocam.ask.question_parser import MAX_LENGTH, parse_question
-from kilocam.ask.reading.spelling import correct_typos, is_known
+from kilocam.ask.reading.spelling import USUAL, correct_typos, is_known, is_word
 from kilocam.ask.reading.unknown_words import (
     find_enrolled_names,
     find_person_name,
@@ -27,7 +27,7 @@ from kilocam.ask.reading.unknown_words import (
 )
 from kilocam.ask.wording.event_text import quote_all
 from kilocam.core.ids import EventSource
-from kilocam.core.languages import ENGLISH, language_codes, translatable, translate, use_language
+from kilocam.core.languages import ENGLISH, language_codes, translate, use_language
 from kilocam.core.names import fold_name
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.query_parser import normalise_characters
@@ -92,7 +92,9 @@ class SentenceParser:
             return text, language
         correct = partial(correct_typos, text, names=self._place_names, kept=self._own_names)
         best = correct(language or default)
-        if best.fit < _MIN_FIT * len(text.split()):
+        if best.fit < _MIN_FIT * len(words := re.findall(r"\w+", text.lower())) and not (
+            language == ENGLISH and all(is_word(each, ENGLISH, USUAL) for each in words)
+        ):
             others = map(correct, language_codes())
             best = max((best, *others), key=lambda each: each.fit)
         is_clear = best.text != text and (language or best.fit > len(text.split()) / 2)
@@ -187,7 +189,7 @@ class SentenceParser:
         of_rules += " ".join(map(fold_name, self.context.zone_names))
         if unread := [each for each in unread if fold_name(each) not in f"{of_rules} {place}"]:
             words = quote_all([sentence.typed_for(e) for e in unread[:_MAX_SHOWN_WORDS]], "and")
-            raise refusal(translatable("I don't understand {words} here."), words=words)
+            raise refusal(UNREAD_WORDS, words=words)
         if fold_name(place) not in of_rules:
             raise unknown_camera_error(place, self.context.cameras)
 

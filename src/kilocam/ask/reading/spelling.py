@@ -112,6 +112,7 @@ _CONFUSED = tuple(
         (r"\bwhat'?d\b", "what did"),
         (r"\bover ?ni(?:te|ght)\b(?<!overnight)", "overnight"),
         (r"^ws\b", "was"),
+        (r"^where (?=there (?:an?|any\w*)\b)", "were "),
         (r"^dd\b", "did"),
         (r"\b(cars?|trucks?|people|any\w+|some\w+) (?:cam|com|cum)\b", r"\1 came"),
     )

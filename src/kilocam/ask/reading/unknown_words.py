@@ -12,6 +12,7 @@ from itertools import pairwise
 
 from kilocam.ask.grammar.noun_phrases import split_words
 from kilocam.ask.grammar.remainder import QUOTED, apply_remainder
+from kilocam.ask.grammar.times import USUALLY
 from kilocam.ask.plan import FOOTAGE_INTENTS, Intent, QuestionPlan
 from kilocam.ask.question_language import TranslatedQuestion
 from kilocam.ask.reading.spelling import CHATTY, CONTENT_WORDS, is_known, is_word
@@ -38,7 +39,7 @@ _NO_DESCRIPTION = word_set("""
 """)
 _PLAIN_WORDS = (STOP_WORDS | LINKS | {CAMERA_MARK}) - {"every", "can", "could"} | word_set("""
     how many number count long often first last latest recent time times colour color busiest
-    quietest hour day per each most more fewer than vs versus compare summary happened anything
+    quietest hour per each most more fewer than vs versus compare summary happened anything
     tell list give about only just here come came visit visited arrive arrived stay stayed
     he she him them one ones offline online recording working status said say says heard
 """)
@@ -123,6 +124,8 @@ def _unapplied_patterns(plan: QuestionPlan) -> Iterator[str]:
         yield r"\bwho\b"
     if plan.intent in (Intent.FIND, Intent.ANY, Intent.SUMMARY) and not plan.related:
         yield r"\bhow (?:many|long|often)\b|\bfirst\b(?! (?:floor|aid|door|gate)\b)"
+    if plan.intent not in (Intent.BUSIEST, Intent.ALERT) and not plan.per:
+        yield USUALLY
     if plan.intent is Intent.WHEN:  # "when a car comes" is half an alert
         yield r"^when(?= (?:an?|the|some\w+) (?!.*(?:ed|was|came)\b))"
     if plan.description:

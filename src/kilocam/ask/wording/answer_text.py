@@ -429,13 +429,16 @@ def _answer_summary(found: PlanResult) -> tuple[str, list[Event]]:
 def _answer_find(found: PlanResult) -> tuple[str, list[Event]]:
     from_us = None if found.plan.newest_first else found.plan.from_us
     events = list(found.events) if from_us is None else sort_by_time(found.events, from_us)
-    shown = events[:MAX_CITATIONS]
+    shown = events[: min(found.plan.limit or MAX_CITATIONS, MAX_CITATIONS)]
     matches = _at_least(
         describe_matches(found, len(events)), is_exact=found.has_all or found.is_partial
     )
     part = translate(
         "The newest {count}:" if from_us is None else "The first {count}:", count=len(shown)
     )
+    if found.plan.limit and len(shown) < len(events):
+        rest = translate("In all: {matches}.", matches=matches)
+        return f"{part} {'; '.join(map(describe_event, shown))}. {rest}", shown
     if 1 < len(shown) == len(events):
         return f"{matches}. {list_events(shown)}", shown
     head = f"{matches}:" if len(events) == 1 else f"{matches}. {part}"
