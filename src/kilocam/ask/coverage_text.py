@@ -98,11 +98,12 @@ def describe_missing(found: Sequence[CameraCoverage], cameras: int) -> str:
     text = list_missing(found, cameras)
     if (sentences := split_sentences(text))[_MAX_SENTENCES:]:
         names = [format_camera(each.camera) for each in found if not _is_complete(each)]
-        where = _name_cameras(names, cameras) if len(found) == cameras else ""
+        many = translate("{count} cameras", count=len(names))
+        where = many if names[_MAX_NAMED:] else join_words(names)
         text = join_parts(
             sentences[0].strip() if any(map(_erased_us, found)) else "",
             translate("Footage or analysis is missing at {cameras}.", cameras=where)
-            if where
+            if len(found) == cameras
             else translate("Footage or analysis is missing, or was not checked."),
         )
     return mark_doubt(Doubt.COVERAGE, text)

@@ -17,6 +17,7 @@ from kilocam.ask.grammar.recognition.sentences import with_sound_words
 from kilocam.ask.grammar.refusals import refusal
 from kilocam.ask.grammar.remainder import QUOTED
 from kilocam.ask.grammar.schedules.reader import SeparateTimes, UnreadTime, read_schedule
+from kilocam.ask.grammar.times import HABIT
 from kilocam.ask.plan import (
     EXAMPLES,
     MAX_REMAINDER_WORDS,
@@ -362,7 +363,7 @@ def _list_near_questions(
     where = cameras and translate("at {cameras}", cameras=cameras)
     is_english = sentence.language == ENGLISH
     when = find_time_words(sentence.english, context) if is_english else sentence.typed_time
-    when = "" if when in ("yet", "already") else when
+    when = "" if when in ("yet", "already") or HABIT.search(when) else when
     if is_alert:
         start, times = translate("Notify me of {things}", things=things), [""]
     elif not labels:

@@ -168,7 +168,7 @@ REFUSALS = {
     "a dog is speeding": "Add a rule",
     "a car is faster than 50 km/h": "speeding",
     "a cat but not a cat comes": "excludes all",
-    "anyone except the mailman comes": "leave one out",
+    "anyone except the mailman comes": '"except"',
     "fewer than 3 people are at the desk": "least number",
     "there are 500 people": "least number",
     "a person with a dog or a cat comes": "vision model",
@@ -179,7 +179,7 @@ REFUSALS = {
     "nobody is at the desk": "by when",
     "nobody is at the desk for 10 seconds": "one minute",
     "nobody is in the kitchen for 1 hour": "Which one",
-    "a bag with nobody near it stays 5 minutes": "two things",
+    "a bag with nobody near it stays 5 minutes": '"nobody"',
     "a camera is offline for 5 minutes": "only cameras",
     "a car comes on 24 december": "no date",
 }

@@ -84,10 +84,10 @@ def test_unknown_place_is_asked_back_with_the_cameras(text, place):
 @pytest.mark.parametrize(
     ("text", "reason", "language"),
     [
-        ("how fast was the car at the gate yesterday?", "measure", "en"),
-        ("what did the car at the gate yesterday cost?", "do not show", "en"),
+        ("how fast was the car at the gate yesterday?", '"how fast"', "en"),
+        ("what did the car at the gate yesterday cost?", '"cost"', "en"),
         ("tot up the cars at the gate yesterday", '"tot"', "en"),
-        ("Wie schnell war gestern das Auto am Tor?", "messen", "de"),
+        ("Wie schnell war gestern das Auto am Tor?", '"wie schnell"', "de"),
         ("¿Por qué vino ayer un coche al portón?", "por qué", "es"),
     ],
 )

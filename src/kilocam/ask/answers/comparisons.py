@@ -196,7 +196,7 @@ async def count_for_each(finder: EventFinder, plan: QuestionPlan, limit_s: float
         if len(unsure) == len(totals):
             headline = translate("I can't tell.")
         elif plan.per != "camera":
-            mean = f"{sum(totals.values()) / len(totals):.1f}".split(".")
+            mean = f"{sum(totals.values()) / (len(totals) - len(unsure)):.1f}".split(".")
             average = translate(
                 "On average {number} a day."
                 if plan.per == "day"

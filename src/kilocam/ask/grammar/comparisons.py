@@ -67,10 +67,9 @@ def read_comparison(text: str, context: QuestionContext) -> QuestionPlan | None:
 
 def _present_period(other: QuestionPlan) -> str:
     """Return the time that "more than last week" is about."""
-    if other.from_us is None or other.to_us is None:
-        raise refusal(NO_COMPARISON)
-    days = round((other.to_us - other.from_us) / DAY_US)
-    if days == 0:
+    if not (
+        other.from_us and other.to_us and (days := round((other.to_us - other.from_us) / DAY_US))
+    ):
         raise refusal(NO_COMPARISON)
     return {1: "today", 2: "this weekend"}.get(days, "this month" if days > 7 else "this week")
 

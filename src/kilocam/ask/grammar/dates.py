@@ -95,7 +95,7 @@ _QUARTER = re.compile(
     rf"{'|'.join(word for word, number in NUMBERS.items() if number <= 12)})\b(?! (?:hour|min|day))"
 )
 _NUMERIC = re.compile(
-    r"(?<![\w./:])(\d{1,2})(?:(/)(\d{1,2})(?:/(\d{4}|\d\d))?"
+    r"(?<![\w./:])(?!24/7\b(?!/))(\d{1,2})(?:(/)(\d{1,2})(?:/(\d{4}|\d\d))?"
     r"|(\.)(\d{1,2})(?:\.(\d{4}|\d\d)?|(?<=\.[01]\d))|(-)(\d{1,2})-(\d{4}))"
     r"(?![\w/:]| ?[ap]\.?m\b| (?:hour|min|day|week))"
 )
@@ -140,8 +140,6 @@ def _write_quarter(found: re.Match[str]) -> str:
 
 def _write_numeric(found: re.Match[str], today: date) -> str:
     first, mark, second, *year = filter(None, found.groups())
-    if found[0] == "24/7":
-        return found[0]
     years = [int(each) + 2000 * (len(each) == 2) for each in year]
     day_first = _last_date(int(first), int(second), years, today)
     month_first = _last_date(int(second), int(first), years, today)

@@ -369,16 +369,14 @@ def read_event_question(clause: Clause, context: QuestionContext) -> QuestionPla
         return replace(plan, intent=Intent.COLOUR)
     if intent is Intent.ANY and re.search(r"\bstill\b", text) and not own.remainder:
         return replace(plan, intent=intent, present=True)
-    if intent is Intent.ANY and (own.labels or own.remainder) and " or " not in text:
-        if own.searches_text or own.from_us is not None:
-            raise refusal(NOT_UNDERSTOOD)
+    is_other = " or " in text or own.searches_text or own.from_us is not None
+    if intent is Intent.ANY and (own.labels or own.remainder) and not is_other:
         return replace(
             merge_subject(replace(plan, intent=intent), own, f"{text} ones"), event=event
         )
     if intent is Intent.ANY or own.labels or own.words or own.from_us is not None:
         raise refusal(NOT_UNDERSTOOD)
-    if text.startswith("when"):
-        return replace(plan, intent=Intent.WHEN)
+    intent = Intent.WHEN if text.startswith("when") else intent
     return replace(plan, intent=intent if intent in _ABOUT_EVENT else Intent.EVENT)
 
 
@@ -395,12 +393,12 @@ def read_open_question(clause: Clause, context: QuestionContext) -> QuestionPlan
         return None
     text = " ".join(filter(None, found.groups()))
     own = read_things(replace(clause, text=re.sub(r"\b(?:that|this|it)\b", "", text)))
-    event, asked = _cited_id(context), context.previous
+    event, asked, is_weather = _cited_id(context), context.previous, _WEATHER.search(clause.text)
     is_named = own.cameras or own.from_us or own.words or own.colours
     if asked and event and not is_named and set(own.labels) <= set(asked.labels or own.labels):
-        labels = () if _WEATHER.search(clause.text) else own.labels or asked.labels
+        labels = () if is_weather else own.labels or asked.labels
         own = replace(previous_plan(context), event=event, labels=labels, versus=None, per="")
-    elif own.searches_text or not (own.labels or (own.cameras and own.from_us and not own.words)):
+    elif own.searches_text or not (own.labels or (is_weather and own.cameras and own.from_us)):
         return None
     intent = Intent.EVENT if own.event else Intent.SUMMARY
     intent = Intent.COLOUR if named_intent(clause.text) is Intent.COLOUR else intent

@@ -4,7 +4,7 @@ import re
 from dataclasses import replace
 from typing import Literal
 
-from kilocam.ask.grammar.clauses import Clause, QuestionContext, unknown_camera_error
+from kilocam.ask.grammar.clauses import Clause, QuestionContext
 from kilocam.ask.grammar.noun_phrases import split_words
 from kilocam.ask.grammar.refusals import (
     NO_STATES,
@@ -18,14 +18,13 @@ from kilocam.ask.grammar.subjects import is_content, read_subject
 from kilocam.ask.grammar.times import USUALLY, refuse_unread_time
 from kilocam.ask.plan import TEXT_CLASSES, Intent, QuestionPlan
 from kilocam.events.search import lexicon
-from kilocam.events.search.named_cameras import CAMERA_MARK, is_place
+from kilocam.events.search.named_cameras import CAMERA_MARK
 from kilocam.events.search.time_parser import NUMBERS
 from kilocam.events.search.vocabulary import (
     CAMERA_WORDS,
     COLOURS,
     OUTAGE_WORDS,
     RECORDING_WORDS,
-    SOUND_WORDS,
     STATUS_WORDS,
 )
 
@@ -185,15 +184,10 @@ def finish_question(clause: Clause, plan: QuestionPlan, context: QuestionContext
     if look := _read_state(clause, plan, context):
         return look
     has_subject = bool(plan.labels or plan.phrases) or any(map(lexicon.is_thing, plan.remainder))
-    if not has_subject and plan.remainder and is_place(plan.remainder[-1]) and not plan.description:
-        raise unknown_camera_error(plan.remainder[-1], context.cameras)
     if plan.labels and ACTION.match(text):
         return replace(plan, intent=Intent.SUMMARY, action=True)
-    intent = plan.intent
-    if intent is Intent.WHEN and re.search(USUALLY, text):
-        intent = Intent.BUSIEST
-    if intent is Intent.SUMMARY and SOUND_WORDS.intersection(plan.words):
-        intent = Intent.FIND if text.startswith("wh") else Intent.ANY
+    is_habit = plan.intent is Intent.WHEN and re.search(USUALLY, text)
+    intent = Intent.BUSIEST if is_habit else plan.intent
     if intent is Intent.SUMMARY and not has_subject and plan.words:
         raise refusal(NOT_UNDERSTOOD)  # such as "what is the meaning of life"
     if intent is Intent.SUMMARY and plan.searches_text:

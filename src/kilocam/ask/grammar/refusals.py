@@ -151,7 +151,7 @@ def _refuse_words(
 def refuse_two_questions(text: str) -> None:
     """Refuse a second question. The answer about the busiest names its time anyway."""
     if re.search(
-        r"^(?!.*\b(?:most|busiest)\b.*(?:and when|what time)\W*$)(how many|)(?!and|.*\").+?\w,? "
+        r"^(?!.*\b(?:most|busiest)\b.*(?:and when|what time)\W*$)(how many|)(?!and|.*\").+?\w[,?]? "
         r"and (?:if so,? |at |on |in |tell me )?(?!\1 \w+s\W*$)"
         r"(?:how|when|where|which|what|who|why|if|whether|did|was (?:it|s?he))\b",
         text,

@@ -161,8 +161,6 @@ def _subject_first(words: list[str]) -> list[str]:
         return (
             words if is_attribute and PREPOSITIONS.union({"wearing"}).intersection(links) else rest
         )
-    if noun and is_place(rest[0]) and PREPOSITIONS.intersection(links):
-        return [*_subject_first(rest[1:]), *links, rest[0]]
     if (
         noun
         and rest[0] in lexicon.UNSEEN_VERBS

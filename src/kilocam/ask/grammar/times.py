@@ -9,7 +9,6 @@ from kilocam.ask.grammar.dates import write_dates, write_times
 from kilocam.ask.grammar.idioms import compile_replacements, replace_all
 from kilocam.ask.grammar.refusals import NO_DATE, NO_RELATION, ONE_AT_A_TIME, refusal
 from kilocam.ask.grammar.schedules.reader import (
-    BETWEEN,
     DAYS,
     SeparateTimes,
     UnreadTime,
@@ -132,7 +131,7 @@ _NOW = re.compile(r"\b(?:right now|now|currently|at th(?:e|is) moment|at present
 _TODAY = re.compile(r"\b(?:yet|already|so far|all day)\b")
 _RECURRING_DAYS = re.compile(rf"\b(?:weekend|weekday|workday|{_WEEKDAY})s\b")
 USUALLY = r"\b(?:usually|typically|normally)\b"
-_HABIT = re.compile(rf"{USUALLY}|\bdo(?:es)? (?!you|not|\w+ have)|\bha(?:s|ve) .*\bbeen \w+ing\b")
+HABIT = re.compile(rf"{USUALLY}|\bdo(?:es)? (?!you|not|\w+ have)|\bha(?:s|ve) .*\bbeen \w+ing\b")
 """A question with these is about all days, unless it names some."""
 NAMES_DAY = re.compile(
     r"day\b|\d-\d\d-|\b(?:this|last|past|since|ago|tonight|overnight|on(?! (?:the )?~)|week\w*|now"
@@ -204,7 +203,7 @@ def read_times(
         return text, plan
     if is_now:
         return text, replace(plan, from_us=now_us - PRESENT_US, to_us=now_us, now=True)
-    if (re.search(r"\bever\b", text) or _HABIT.search(text)) and not is_away:
+    if (re.search(r"\bever\b", text) or HABIT.search(text)) and not is_away:
         return text, replace(plan, ever=True)
     if _TODAY.search(text) and not is_away:
         _, from_us, to_us = parse_time_expression("today", now_us, zone)
@@ -253,15 +252,12 @@ def _read_period(
     text: str, plan: QuestionPlan, now_us: int, zone: tzinfo
 ) -> tuple[str, QuestionPlan]:
     """Read one span, or else hours within several days: "at night this week"."""
-    is_habit = _HABIT.search(text) and not NAMES_DAY.search(text)
+    is_habit = HABIT.search(text) and not NAMES_DAY.search(text)
     if _RECURRING_DAYS.search(text) or (is_habit and _read_hours(text)[1]):
         text, hours = _read_hours(text)
         text, from_us, to_us = _parse_span(text, now_us, zone)
         from_us, to_us = from_us or now_us - _RECURRING_US, to_us or now_us
         return text, replace(plan, from_us=from_us, to_us=to_us, hours=hours)
-    if BETWEEN.search(text) and re.search(r"\bsince (?!\d\d?\b ?(?:[:ap]|$))", text):
-        text, hours = _read_hours(text, has_days=False)
-        plan = replace(plan, hours=hours)
     try:
         text, from_us, to_us = _parse_span(text, now_us, zone)
     except InvalidEventRequest:

@@ -90,8 +90,6 @@ def split_message(text: str, to_english: Callable[[str], str], context: Question
     english = [plain(each) for each in clauses]
     asking = [n for n, e in enumerate(english) if clauses[n][0] == "¿" or _is_request(e)]
     whole = [n for n in asking if not _is_tag(english[n], context)] or asking
-    if not whole and clauses[-2][-1] in ".!" and _is_search(english[-1], context):
-        whole = [len(clauses) - 1]
     if not whole:
         return Message(text)
     first = last = next((n for n in whole if clauses[n][0] == "¿"), whole[-1])
@@ -150,10 +148,8 @@ def _ask_for_claim(tag: str, remarks: Sequence[str], context: QuestionContext) -
     claims = [
         plain for e in remarks if _names_something(plain := remove_politeness(e.lower()), context)
     ]
-    if len(claims) != 1 or re.search(r"\b(?:no|not|never|nobody)\b", claims[0]):
-        return None
-    claim = _REPORTED.sub("", claims[0]).rstrip(",.! ")
-    if not _SUBJECT.match(claim):
+    claim = _REPORTED.sub("", claims[0]).rstrip(",.! ") if len(claims) == 1 else ""
+    if not _SUBJECT.match(claim) or re.search(r"\b(?:no|not|never|nobody)\b", claims[0]):
         return None
     is_search = re.search(r"\b(?:find|show|pull|dig|get|bring|look)\b", tag)
     return f"show me {claim}" if is_search else f"is it true that {claim}?"
@@ -190,12 +186,6 @@ def _is_request(clause: str) -> bool:
     return bool(is_polite or _ASKS.match(plain) or is_command(plain) or is_alert_request(clause))
 
 
-def _is_search(clause: str, context: QuestionContext) -> bool:
-    """Such as "people at the dock last night"."""
-    found = find_mentions(clause, context)
-    return bool(found.labels and found.timing) and not _STATEMENT.search(clause)
-
-
 def _is_tag(clause: str, context: QuestionContext) -> bool:
     """Whether a request only points to another clause: "is that true?", "can you find it?"."""
     plain = replace_idioms(remove_request(clause), is_question=True)
@@ -230,8 +220,6 @@ def _leads_in(clause: str, context: QuestionContext, *, may_be_statement: bool) 
 
 def _goes_on(clause: str, context: QuestionContext) -> bool:
     """Whether a clause after the request may restrict it."""
-    if _is_request(clause) and _is_tag(clause, context):
-        return False
     is_reason = re.match(
         r"(?:i|we|my|our|(?:just )?asking|because|cause|cos|the \w+ (?:is|was|has|wants))\b", clause
     )

@@ -128,6 +128,8 @@ def _unapplied_patterns(plan: QuestionPlan) -> Iterator[str]:
         yield USUALLY
     if plan.intent is Intent.WHEN:  # "when a car comes" is half an alert
         yield r"^when(?= (?:an?|the|some\w+) (?!.*(?:ed|was|came)\b))"
+    if has_doubtful_subject(plan):  # nobody is given what pictures show
+        yield r"(?<=\bgive me the )\w+"
     if plan.description:
         yield r"\b\w{2,}ing (?:to |about )?(?:me|us)\b|\bwith the \w+ of\b"
         if "without" not in plan.remainder and not plan.further.excluded_classes:
