@@ -26,9 +26,10 @@ from kilocam.ask.grammar.recognition.sentences import read_recognised
 from kilocam.ask.grammar.refusals import (
     NO_COMPARISON,
     TOO_MUCH,
+    TWO_QUESTIONS,
     check_plan,
     refusal,
-    refuse_two_questions,
+    refuse_words,
 )
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.imported_scope import name_film
@@ -111,7 +112,7 @@ def parse_question(
 
 
 def _read_question(sentence: str, context: QuestionContext) -> QuestionPlan:
-    refuse_two_questions(sentence)
+    refuse_words(sentence, TWO_QUESTIONS)
     text, unit, wants_none = cut_breakdown(sentence)
     plan = (
         read_sequence(text, context, _read_one)

@@ -264,9 +264,12 @@ class QuestionReader:
     async def _ask_model(self) -> QuestionPlan | None:
         """Return the plan of the model's sentence; None if there is none that can be trusted."""
         model, self._model, finder = self._model, None, self._finder
-        if model is None or self._question.is_alert or len(self._typed) > MAX_LENGTH:
-            return None
-        if not (self._is_known_language or model.translates):
+        if (
+            model is None
+            or self._question.is_alert
+            or len(self._typed) > MAX_LENGTH
+            or not (self._is_known_language or model.translates)
+        ):
             return None
         if not (name := model.chat.name()):
             self.missing_model = LANGUAGE_MODEL

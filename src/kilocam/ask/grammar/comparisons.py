@@ -28,8 +28,7 @@ _SIDES = tuple(
     )
 )
 _COMPARING = re.compile(
-    rf"\b(?:{_MORE}(?: or {_MORE})?|(?:up or down)|busy|as|compare|between(?! \d)|it|that"
-    r"|(?:at )?th(?:e same|is) time)\b"
+    rf"\b(?:{_MORE}(?: or {_MORE})?|(?:up or down)|busy|as|compare|between(?! \d)|it|that)\b"
 )
 _USUAL = re.compile(r"\b(?:usual|normal|average)(?:ly)?\b")
 

@@ -111,6 +111,7 @@ _MAX_COUNT = 100
 _NO_LEAST = translatable('Name a least number up to 100: "at least 3 people".')
 _NOUN = re.compile(r"(?:(?:an?|the|any|my|our) )?([a-z][\w-]*)")
 _BUT = re.compile(
+    r"(?!^(?:is|are|was|were))"  # there it begins a question
     r",? ?\b(?:(?:that |which )?(?:is|are|was|were) not|except(?: for)?|other than|besides|minus"
     r"|(?:apart|aside) from|unless it is|(?<=, )no|neither|never mind|(?:(?:but"
     r"|and) )?(?:(?:(?:do )?not|without) (?:count|includ)\w*|exclud(?:e|ing)|ignor(?:e|ing)"
@@ -232,8 +233,7 @@ def cut_breakdown(text: str) -> tuple[str, Unit, bool]:
     """Return a question for one count, its unit, and whether only units without any are wanted."""
     if '"' in text:
         return text, "", False
-    which = _WHICH.match(text)
-    if which and not (_OF_CAMERAS.search(text) or _GARMENT.search(text)):
+    if (which := _WHICH.match(text)) and not (_OF_CAMERAS.search(text) or _GARMENT.search(text)):
         rest = replace_all(_NONE, which["rest"])
         if rest != which["rest"].strip():
             return f"how many events {_NO_MEANING.sub('', rest)}", _UNITS[which[1][0]], True
@@ -316,8 +316,6 @@ def _cut_classes(
 ) -> tuple[str, tuple[str, ...]]:
     """Cut out the nouns after `link`. Those that say more than their class stay for pictures."""
     for found in link.finditer(text):
-        if not found.start() and re.match("is|are|was|were", text):
-            continue
         labels, at, end = list[str](), found.end(), 0
         while (noun := _NOUN.match(text, at)) and (
             more := _plain_labels(noun[1], text[noun.end() :])

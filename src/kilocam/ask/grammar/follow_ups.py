@@ -155,9 +155,11 @@ def is_fragment(clause: Clause, context: QuestionContext, *, has_marker: bool) -
         return plan.from_us is None and not plan.phrases and not plan.zones
     if plan.intent is Intent.BUSIEST:
         return has_previous and not (words or plan.cameras or plan.from_us)
-    if has_previous and re.match(r"(?:show (?:me )?)?the one\b", text):
-        return True
-    if SUBSET.search(text) or (_OTHER_CAMERAS.search(text) and len(words) == 1):
+    if (
+        SUBSET.search(text)
+        or (has_previous and re.match(r"(?:show (?:me )?)?the one\b", text))
+        or (_OTHER_CAMERAS.search(text) and len(words) == 1)
+    ):
         return True
     if plan.asks_who and len(split_words(clause.original)) == 1:
         return has_previous
@@ -217,7 +219,6 @@ def read_fragment(clause: Clause, context: QuestionContext, sentence: str) -> Qu
     intent = clause.plan.intent if clause.plan.intent is not Intent.FIND else named_intent(text)
     if SHOW.match(text) or (intent is Intent.SUMMARY and text.startswith("which")):
         intent = plan.intent if plan.intent is Intent.LOOK_NOW else Intent.FIND
-    intent = intent or named_intent(text)
     if named_intent(text) and plan.intent is Intent.ALERT and plan.further.absence:
         raise refusal(NOT_UNDERSTOOD)  # "how many?" may mean the pauses, or the things
     if intent is None and own.labels and plan.intent in FOOTAGE_INTENTS:
@@ -283,9 +284,14 @@ def _added(own: QuestionPlan, plan: QuestionPlan, context: QuestionContext) -> Q
 def _on_same_day(own: QuestionPlan, clause: Clause, context: QuestionContext) -> QuestionPlan:
     """Read "and in the evening?" within the days of the previous question."""
     plan = previous_plan(context)
-    if own.from_us is None or own.now or plan.from_us is None or plan.to_us is None:
-        return own
-    if NAMES_DAY.search(clause.original) or not re.search(r"ing\b|noon|night|\d", clause.original):
+    if (
+        own.from_us is None
+        or own.now
+        or plan.from_us is None
+        or plan.to_us is None
+        or NAMES_DAY.search(clause.original)
+        or not re.search(r"ing\b|noon|night|\d", clause.original)
+    ):
         return own
     if plan.to_us - plan.from_us > DAY_US + HOUR_US:
         hours = read_clause(clause.original, context, Intent.ALERT).plan.hours
@@ -351,9 +357,14 @@ def read_event_question(clause: Clause, context: QuestionContext) -> QuestionPla
         raise refusal(NOT_UNDERSTOOD)
     for pattern, route in _ROUTES:
         if re.search(pattern, clause.text):
-            ever = bool(route) and not clause.text.startswith("wh")  # a visit, not a way
-            found = replace(clause.plan, intent=Intent.SIMILAR, labels=plan.labels, ever=ever)
-            return replace(found, event=event, route=route)
+            return replace(
+                clause.plan,
+                intent=Intent.SIMILAR,
+                labels=plan.labels,
+                event=event,
+                route=route,
+                ever=bool(route) and not clause.text.startswith("wh"),  # a visit, not a way
+            )
     intent = named_intent(text)
     if _means_several(clause.text, context) or intent is Intent.COUNT:
         return read_fragment(replace(clause, text=text), context, "")
@@ -429,15 +440,15 @@ def _without_pointer(text: str) -> str | None:
     is_relative = found[0].startswith("that") and re.search(r"(?:thing|events|clips|~) $", before)
     has_subject = any(kind_of(w) or lexicon.is_thing(w) for w in split_words(before))
     is_speech = found[0] == "they" and TEXT_CLASSES.intersection(map(kind_of, split_words(after)))
+    noun = found[1] or ""
     if (
         is_relative
         or is_speech
         or (has_subject and not before.endswith("like "))
         or text.startswith("how does")
+        or noun.endswith(("eone", "yone", "body"))
+        or noun.startswith("cam")
     ):
-        return None
-    noun = found[1] or ""
-    if noun.endswith(("eone", "yone", "body")) or noun.startswith("cam"):
         return None
     kept = "" if kind_of(noun) or noun in ("one", "event", "clip") else noun
     return " ".join(f"{before} {kept}{after}".split())

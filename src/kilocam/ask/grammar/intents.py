@@ -9,13 +9,14 @@ from kilocam.ask.grammar.noun_phrases import split_words
 from kilocam.ask.grammar.refusals import (
     NO_STATES,
     NOT_UNDERSTOOD,
+    THROUGHOUT,
+    UNSUPPORTED,
     refusal,
-    refuse_unsupported,
-    refuse_whole_time,
+    refuse_words,
 )
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.grammar.subjects import is_content, read_subject
-from kilocam.ask.grammar.times import USUALLY, refuse_unread_time
+from kilocam.ask.grammar.times import USUALLY, VAGUE_TIMES
 from kilocam.ask.plan import TEXT_CLASSES, Intent, QuestionPlan
 from kilocam.events.search import lexicon
 from kilocam.events.search.named_cameras import CAMERA_MARK
@@ -166,10 +167,10 @@ def read_things(clause: Clause) -> QuestionPlan:
     text = (
         re.sub(r"\bboth (?=(?:the )?~)", "", text) if clause.plan.intent is not Intent.ANY else text
     )
-    refuse_unsupported(text)
+    refuse_words(text, *UNSUPPORTED)
     plan = read_subject(text, clause.plan)
     if not plan.searches_text:
-        refuse_unread_time(clause.text)
+        refuse_words(clause.text, VAGUE_TIMES)
     return plan
 
 
@@ -180,7 +181,7 @@ def finish_question(clause: Clause, plan: QuestionPlan, context: QuestionContext
         UnsupportedQuestion: it is no question about events.
     """
     text, asked = clause.text, named_intent(clause.text)
-    refuse_whole_time(clause.original)
+    refuse_words(clause.original, THROUGHOUT)
     if look := _read_state(clause, plan, context):
         return look
     has_subject = bool(plan.labels or plan.phrases) or any(map(lexicon.is_thing, plan.remainder))

@@ -47,9 +47,9 @@ def is_verb(words: Sequence[str], at: int) -> bool:
     if at == 0:
         has_object = len(words) > 1 and words[1] in (LINKS | lexicon.PARTICLES) - CONJUNCTIONS
         return word in _VERBS and has_object and not lexicon.is_thing(word)
-    if lexicon.is_thing(word) and not kind_of(words[at - 1]):  # "fire or smoke"
-        return False
-    if words[at - 1] in ARTICLES | COLOURS | (PREPOSITIONS - {"to", "without"}):
+    if words[at - 1] in ARTICLES | COLOURS | (PREPOSITIONS - {"to", "without"}) or (
+        lexicon.is_thing(word) and not kind_of(words[at - 1])  # "fire or smoke"
+    ):
         return False
     return word in _VERBS or (word.endswith("ing") and bool(kind_of(words[at - 1])))
 

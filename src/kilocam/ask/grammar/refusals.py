@@ -73,7 +73,7 @@ _IMPOSSIBLE = (
     (r"\bwill\b|\bgoing to (?!the\b|~)|\bpredict|\bforecast|\bexpect",
      translatable("I can't tell what will happen.")),
 )  # fmt: skip
-_UNSUPPORTED = (
+UNSUPPORTED = (
     (r"^(?:make|write|help|explain|order|what time is it)\b|\bare you\b", NOT_UNDERSTOOD),
     (r"\b(?:notif\w+|alert(?:ed)?|warn(?:ed)?|ping|remind|let \w+ know|keep an eye)\b",
      translatable("No alert was made. For one, write 'tell me when somebody is at the door'.")),
@@ -106,15 +106,27 @@ _UNSUPPORTED = (
      r"|during|followed|together|both|unless|if|alone|again|else)\b",
      UNREAD_WORDS),
 )  # fmt: skip
+"""Words that change a question, if they are left without its time; `~` is a camera."""
 _ASKABLE = frozenset(
     {"excluded_classes", "with_classes", "min_count", "rules", "direction", "absence"}
 ).union(RECOGNISED_FIELDS)
 """The fields of `further` for questions. They have their own way to say each of the others."""
 _TOPIC = re.compile(r"(?:(?<=\bsaid )|(?<=\bsay )|(?<=\bsays )|(?<=\bmention )).*")
-_THROUGHOUT = re.compile(
+TWO_QUESTIONS = (
+    # The answer about the busiest names its time anyway.
+    r"^(?!.*\b(?:most|busiest)\b.*(?:and when|what time)\W*$)(how many|)(?!and|.*\").+?\w[,?]? "
+    r"and (?:if so,? |at |on |in |tell me )?(?!\1 \w+s\W*$)"
+    r"(?:how|when|where|which|what|who|why|if|whether|did|was (?:it|s?he))\b",
+    _ONE_QUESTION,
+)
+THROUGHOUT = (  # one minute of "all night" would give the answer "yes"
     r"^(?:is|are|was|were|(?:did|has|have|had)(?=.*\b(?:been|stay\w*|remain\w*|stand|stood"
     r"|parked)\b))\b.*\b(?:all|the (?:whole|entire)) (?:day|night|time|morning|afternoon|evening"
-    r"|week)\b"
+    r"|week)\b",
+    translatable(
+        "I can tell how long something was there, not whether it was there all the time. "
+        "Ask 'how long was the car there?'"
+    ),
 )
 
 
@@ -132,42 +144,16 @@ def is_command(text: str) -> bool:
 
 def refuse_impossible(text: str) -> None:
     """Refuse actions, names, motives and the future; no other wording can help."""
-    _refuse_words(_IMPOSSIBLE, _TOPIC.sub("", text), ImpossibleQuestion)
+    refuse_words(_TOPIC.sub("", text), *_IMPOSSIBLE, kind=ImpossibleQuestion)
 
 
-def refuse_unsupported(timeless: str) -> None:
-    """Refuse words that change a question, and that were not read; `~` is a camera."""
-    _refuse_words(_UNSUPPORTED, timeless, UnsupportedQuestion)
-
-
-def _refuse_words(
-    reasons: tuple[tuple[str, str], ...], text: str, kind: type[UnsupportedQuestion]
+def refuse_words(
+    text: str, *rules: tuple[str, str], kind: type[UnsupportedQuestion] = UnsupportedQuestion
 ) -> None:
-    for pattern, reason in reasons:
+    """Refuse a text that has the pattern of a rule; its reason may quote the `{words}`."""
+    for pattern, reason in rules:
         if found := re.search(pattern, text):
             raise refusal(reason, kind, words=quote(translate_phrase_back(found[0].strip("? "))))
-
-
-def refuse_two_questions(text: str) -> None:
-    """Refuse a second question. The answer about the busiest names its time anyway."""
-    if re.search(
-        r"^(?!.*\b(?:most|busiest)\b.*(?:and when|what time)\W*$)(how many|)(?!and|.*\").+?\w[,?]? "
-        r"and (?:if so,? |at |on |in |tell me )?(?!\1 \w+s\W*$)"
-        r"(?:how|when|where|which|what|who|why|if|whether|did|was (?:it|s?he))\b",
-        text,
-    ):
-        raise refusal(_ONE_QUESTION)
-
-
-def refuse_whole_time(text: str) -> None:
-    """Refuse "was it there all night?": one minute of it would give the answer "yes"."""
-    if _THROUGHOUT.search(text):
-        raise UnsupportedQuestion(
-            translate(
-                "I can tell how long something was there, not whether it was there all the time. "
-                "Ask 'how long was the car there?'"
-            )
-        )
 
 
 def check_plan(plan: QuestionPlan, now_us: int) -> None:

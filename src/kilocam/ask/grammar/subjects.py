@@ -69,6 +69,9 @@ _RIDING = re.compile(
     r"\b(?:(?:rid(?:e|es|ing)|rode)(?: on)?|on) (?:(?:an?|the|his|her|their) )?"
     r"(?:bike|bicycle|cycle)s?\b|\b(?:cycling|cycled|biking)\b"
 )
+_MIXED_COLOURS = translatable(
+    "I can't tell which colour goes with which thing. Ask for one of them."
+)
 _NAME = re.compile(r"\b(?:did|has|was|is|see|seen|when) ([^\W\d]+)\b")
 
 
@@ -123,7 +126,7 @@ def _content(words: Sequence[str]) -> list[str]:
         elif word == "past":
             links.append("near")
         elif word in ("one", "ones") and before in COLOURS and "and" in kept:
-            raise _colours_error()
+            raise refusal(_MIXED_COLOURS)
     return _subject_first(kept)
 
 
@@ -192,7 +195,7 @@ def _read_objects(words: list[str], plan: QuestionPlan) -> tuple[tuple[str, ...]
     is_repeated = any(kind_of(each[-1]) == kind_of(words[subjects[0]]) for each in listed)
     has_colour = COLOURS.intersection(words)
     if has_colour and (len(group_labels(labels)) > 1 or (is_repeated and "and" in words)):
-        raise _colours_error()
+        raise refusal(_MIXED_COLOURS)
     is_list = 0 < len(listed) == len(parts) - 1 and not plan.phrases
     if is_list and any(lexicon.is_thing(each[-1]) for each in parts):
         raise refusal(NO_RELATION)  # "people or packages"
@@ -228,12 +231,6 @@ def _read_left(words: Sequence[str]) -> tuple[tuple[str, ...], list[str]] | None
         return None
     thing.insert(found[-1] + 1, "parked" if words[0] == "parked" else "left")
     return _labels(thing, found), thing
-
-
-def _colours_error() -> Exception:
-    return refusal(
-        translatable("I can't tell which colour goes with which thing. Ask for one of them.")
-    )
 
 
 def _labels(words: Sequence[str], positions: Sequence[int]) -> tuple[str, ...]:

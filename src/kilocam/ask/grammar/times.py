@@ -163,12 +163,13 @@ _LEFT_OF_ALERT = re.compile(
     r"|in (?:the )?(?:spring|summer|autumn|fall|winter)(?=\W*$| (?:at|on|in|only)\b))\b"
 )
 _TWO_TIMES = re.compile(r"\b(?:from|between) ((?:\S+ ){1,4}?)(?:and|to|until|till|through) ")
-_UNREAD = re.compile(
+UNREAD_TIME = translatable("I can't tell which time {words} means. Name a day or times of day.")
+VAGUE_TIMES = (  # they would otherwise be looked for in pictures
     r"\b(?:dawn|dusk|sunrise|sunset|lunch\w*|breakfast|dinner|shift|holidays?|vacation|hours"
     r"|days|minutes|seconds|late|early|weekdays?|summer"
-    r"|(?:other|that|same) day|the day(?= (?:the|an?|when)\b))\b"
+    r"|(?:other|that|same) day|the day(?= (?:the|an?|when)\b))\b",
+    UNREAD_TIME,
 )
-UNREAD_TIME = translatable("I can't tell which time {words} means. Name a day or times of day.")
 
 
 def read_times(
@@ -214,12 +215,6 @@ def read_times(
 def protect_times(text: str) -> str:
     """Reword "outside office hours", of which a group or a camera could take a word."""
     return _OUTSIDE.sub("out of ", text.replace("office hours", "business hours"))
-
-
-def refuse_unread_time(timeless: str) -> None:
-    """Refuse "at dawn", which would otherwise be looked for in pictures."""
-    if found := _UNREAD.search(timeless):
-        raise refusal(UNREAD_TIME, words=repr(translate_phrase_back(found[0])))
 
 
 def read_seconds(found: re.Match[str]) -> int:

@@ -104,15 +104,14 @@ def has_applied_all(plan: QuestionPlan, words: Sequence[str]) -> bool:
 
 def has_doubtful_subject(plan: QuestionPlan) -> bool:
     """Whether it looks for "an account" or "the story", which may be words of the request."""
-    if (
+    return bool(plan.description) and not (
         plan.is_recognised
         or plan.labels
         or plan.phrases
         or plan.is_name
         or plan.intent is Intent.LOOK_NOW
-    ):
-        return False
-    return bool(plan.description) and not any(map(is_known, plan.words))
+        or any(map(is_known, plan.words))
+    )
 
 
 def _unapplied_patterns(plan: QuestionPlan) -> Iterator[str]:
@@ -295,9 +294,8 @@ def read_bare_word(plan: QuestionPlan, sentence: str) -> QuestionPlan:
         or plan.labels
         or not word.isalpha()
         or not (plan.is_name or has_doubtful_subject(plan))
+        or re.search(rf"\b(?:an?|the|any|my|our) {word}", plain)
     ):
-        return plan
-    if re.search(rf"\b(?:an?|the|any|my|our) {word}", plain):
         return plan
     acts = rf"{word} (?:gets|comes|arrives|is home|shows up)|\b(?:when|if|\w+s of) {word}"
     acts += rf"|\b(?:did|has) {word} (?:come|get|arrive|leave|been|last)|\bwhen was {word}"

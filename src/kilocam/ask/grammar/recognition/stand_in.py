@@ -23,9 +23,13 @@ def read_with_stand_in(text: str, context: QuestionContext, read: Read) -> Quest
     text, asks_who = re.subn(r"^(?:and )?who\b", "show", _AGENT.sub(" ", text))
     plan = read(" ".join(text.split()), replace(context, rules=()))
     sides = filter(None, (plan, plan.versus))
-    if plan.event or plan.phrases or any(each.labels != (STAND_IN,) for each in sides):
-        return None
-    if plan.further.with_classes or plan.further.min_count:
+    if (
+        plan.event
+        or plan.phrases
+        or any(each.labels != (STAND_IN,) for each in sides)
+        or plan.further.with_classes
+        or plan.further.min_count
+    ):
         return None
     if plan.intent in (Intent.SUMMARY, Intent.PEAK):
         intent = Intent.ANY if re.match(r"(?:\w+ ){0,2}anything", text) else Intent.FIND
