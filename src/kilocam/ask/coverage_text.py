@@ -26,7 +26,8 @@ _FRESH_US = 120_000_000
 _CAMERAS = "\ue000"
 """Placeholder for the cameras of a sentence."""
 _MAX_NAMED = 3
-_MAX_SENTENCES = 1
+_MAX_SENTENCES = 2
+"""More sentences about gaps would bury the answer, so one replaces them."""
 _CAUSES_BEFORE_START = frozenset({"unknown", "not added yet"})
 """Causes of a gap before the first footage of a camera."""
 

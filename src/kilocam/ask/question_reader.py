@@ -257,8 +257,9 @@ class QuestionReader:
         return plan
 
     def _note_reading(self, plan: QuestionPlan, english: str) -> QuestionPlan:
-        is_shown = self.language == ENGLISH
-        self.read_as = english if is_shown else _describe_reading(plan, self._finder.now_us)
+        self.read_as = (
+            english if self.language == ENGLISH else _describe_reading(plan, self._finder.now_us)
+        )
         return plan
 
     async def _ask_model(self) -> QuestionPlan | None:

@@ -2,7 +2,7 @@
 
 from zoneinfo import ZoneInfo
 
-from kilocam.ask.coverage_text import describe_missing, list_missing
+from kilocam.ask.coverage_text import describe_missing
 from kilocam.ask.text_format import (
     format_clock,
     format_clock_with_zone,
@@ -76,8 +76,9 @@ def test_cameras_with_the_same_gap_share_a_sentence() -> None:
         )
 
     found = [dark("gate", "10:00:01"), dark("dock", "10:00:02"), dark("yard", "10:03:00")]
-    assert describe_missing(found, 3) == "Footage or analysis is missing at gate, dock and yard."
-    assert list_missing(found, 3) == (
+    more = [*found, dark("till", "10:09:00")]
+    assert describe_missing(more, 4) == "Footage or analysis is missing at 4 cameras."
+    assert describe_missing(found, 3) == (
         "Recording at gate and dock began 2026-11-28 at 10:00. "
         "Recording at yard began 2026-11-28 at 10:03."
     )

@@ -142,14 +142,15 @@ async def find_busiest(finder: EventFinder, plan: QuestionPlan, limit_s: float) 
         if sums[name] or plan.fewest
     ][:_SHOWN]
     camera, part = ranked[0]
-    if camera and not plan.fewest and found.has_all and found.events:
-        own = (each.start_us for each in found.events if each.camera == camera)
-        for hour, _ in Counter(_name_hour(each, finder.zone) for each in own).most_common(1):
-            shown[0] = translate("{what}, most of all from {range}", what=shown[0], range=hour)
+    own = (each for each in found.events if each.camera == camera and found.has_all)
+    hours = Counter(_name_hour(each.start_us, finder.zone) for each in own).most_common(1)
     text = join_parts(
         translate("Quietest: {first}.", first=shown[0])
         if plan.fewest
         else translate("Busiest: {first}.", first=shown[0]),
+        translate("Its busiest hour: {range}.", range=hours[0][0])
+        if hours and not plan.fewest
+        else "",
         translate("Next: {others}.", others="; ".join(shown[1:])) if shown[1:] else "",
         translate("In all: {matches}.", matches=describe_matches(found, total_count(counts))),
         found.missing_text,

@@ -80,8 +80,9 @@ def _join_sides(one: QuestionPlan, other: QuestionPlan) -> QuestionPlan:
     shared = {(each.hours, each.min_seconds, each.zones, each.away) for each in (first, second)}
     if len(shared) > 1 or first.now or second.now:
         raise refusal(NO_COMPARISON)
-    versus = apply_remainder(second, one.remainder)
-    return replace(apply_remainder(first, one.remainder), versus=versus)
+    return replace(
+        apply_remainder(first, one.remainder), versus=apply_remainder(second, one.remainder)
+    )
 
 
 def _read_side(text: str, context: QuestionContext) -> QuestionPlan:

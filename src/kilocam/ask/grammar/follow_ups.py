@@ -366,7 +366,7 @@ def read_event_question(clause: Clause, context: QuestionContext) -> QuestionPla
                 ever=bool(route) and not clause.text.startswith("wh"),  # a visit, not a way
             )
     intent = named_intent(text)
-    if _means_several(clause.text, context) or intent is Intent.COUNT:
+    if _means_several(clause.text, context.previous) or intent is Intent.COUNT:
         return read_fragment(replace(clause, text=text), context, "")
     plan = replace(plan, event=event)
     if text.startswith("who"):
@@ -391,16 +391,14 @@ def read_event_question(clause: Clause, context: QuestionContext) -> QuestionPla
     return replace(plan, intent=intent if intent in _ABOUT_EVENT else Intent.EVENT)
 
 
-def _means_several(text: str, context: QuestionContext) -> bool:
-    asked = context.previous
+def _means_several(text: str, asked: QuestionPlan | None) -> bool:
     is_one = asked and (asked.event or asked.action or asked.intent in (Intent.FIRST, Intent.LAST))
     return not is_one and bool(re.search(r"\b(?:they|them)\b", text))
 
 
 def read_open_question(clause: Clause, context: QuestionContext) -> QuestionPlan | None:
     """Return the plan of "what kind of truck was it?"; None for other sentences."""
-    found = _OPEN.match(clause.text)
-    if not found or _means_several(clause.text, context):
+    if not (found := _OPEN.match(clause.text)) or _means_several(clause.text, context.previous):
         return None
     text = " ".join(filter(None, found.groups()))
     own = read_things(replace(clause, text=re.sub(r"\b(?:that|this|it)\b", "", text)))

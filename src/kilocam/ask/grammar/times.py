@@ -304,5 +304,6 @@ def _read_alert_times(text: str, plan: QuestionPlan) -> tuple[str, QuestionPlan]
         raise UnusableAlert(translate(UNREAD_TIME, words=words)) from None
     except SeparateTimes:
         raise UnusableAlert(translate(ONE_AT_A_TIME)) from None
-    is_guess = plan.guesses_hours or reading.is_guess
-    return reading.rest, replace(plan, hours=reading.times, guesses_hours=is_guess)
+    return reading.rest, replace(
+        plan, hours=reading.times, guesses_hours=plan.guesses_hours or reading.is_guess
+    )

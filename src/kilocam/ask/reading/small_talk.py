@@ -57,6 +57,9 @@ _RESTRICTS = re.compile(
 _TAG_WORDS = frozenset({"true", "correct", "check", "confirm", "verify", "dig", "pull", "bring"})
 _PRONOUN = re.compile(r"\b(?:he|she|him|her|they|them|it|one)\b(?! (?:bus|quiet))", re.IGNORECASE)
 _TOOK_IT = re.compile(r"\b(took|taken?|stolen?|steal|picked|grabbed) it\b", re.IGNORECASE)
+_FIRST_NAME = re.compile(
+    r"^(?!He|She|It|They|We|Th|Some|No|Every)([A-Z][a-z]+) (?:sa[iy]|is|was|has|sw)"
+)
 _DETERMINER = re.compile(r"\b(?:an?|the|my|our|their|some|this|that) ")
 _REPORTED = re.compile(
     r".*\b(?:says?|said|swears?|claims?|thinks?|thought|reckons?|insists?|mentioned|told \w+|saw"
@@ -114,7 +117,7 @@ def complete_request(request: str, remarks: Sequence[str], context: QuestionCont
     if any(re.search(r"\b(?:parcel|package)\b", each.lower()) for each in remarks):
         text = _TOOK_IT.sub(r"\1 the parcel", text, count=1)
     if _PRONOUN.search(text) and not own.labels and not any(map(lexicon.is_thing, own.words)):
-        if not (subject := _find_antecedent(plain, others)):
+        if not (subject := _find_antecedent(plain, remarks, others)):
             return None
         text = _PRONOUN.sub(lambda _: subject, text, count=1)
     cameras = sorted({camera for each in others for camera in each.cameras})
@@ -128,9 +131,10 @@ def complete_request(request: str, remarks: Sequence[str], context: QuestionCont
     return text + "?" * request.endswith("?") if text != request.rstrip("?.! ") else request
 
 
-def _find_antecedent(request: str, named: Sequence[Mentions]) -> str:
+def _find_antecedent(request: str, remarks: Sequence[str], named: Sequence[Mentions]) -> str:
     """What "she" or "it" means; empty unless the remarks name one thing, in one place."""
     subjects = {subject for each in named for subject in _find_subjects(each.words)}
+    subjects = subjects or {name for each in remarks for name in _FIRST_NAME.findall(each)}
     looks = {word for each in named for word in each.words if word in COLOURS | lexicon.GARMENTS}
     if len(subjects) != 1:
         return ""
