@@ -12,6 +12,7 @@ from kilocam.ask import Question
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.question_reader import QuestionReader
 from kilocam.events import SimilarEvent
+from kilocam.events.visual_search.embeddings.same_object import SameObjects
 from kilocam.events.visual_search.picture_checks.types import ActionCaption, PictureModels
 
 DAY_S = 86_400
@@ -29,8 +30,11 @@ class Watched(Street):
     async def caption_action(self, target, request):
         return ActionCaption(text=request.question, model="m", language="en", picture_count=1)
 
-    async def similar_events(self, id_, limit):
-        return [SimilarEvent(event=e, likeness=0.9) for e in self.found if e.label == "person"]
+    async def similar_events(self, id_, limit, wanted):
+        found = (e for e in self.found if e.label == "person" and e.start_us < wanted.to_us)
+        return SameObjects(
+            found=tuple(SimilarEvent(event=e, likeness=0.9) for e in found), likely=0.8
+        )
 
     async def oldest_footage(self, added_us):
         return {"door-0": NOW - 60_000_000, "door-1": NOW - 3_600_000_000}

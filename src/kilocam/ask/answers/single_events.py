@@ -26,7 +26,7 @@ from kilocam.events.kinds.model_states import VISION_MODEL
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event, EventFilter
 
-_MAX_COMPARED, _MAX_VISITS = 50, 3
+_MAX_VISITS = 3
 
 
 async def answer_about_event(finder: EventFinder, plan: QuestionPlan, limit_s: float) -> Reply:
@@ -156,17 +156,17 @@ async def _find_visits(finder: EventFinder, plan: QuestionPlan) -> tuple[str, li
         text, cited = await _follow(finder, plan)
         if cited != [event]:
             return text, cited
-    others = [
-        other
-        for other in (e.event for e in await finder.data.similar_events(event.id, _MAX_COMPARED))
-        if (
-            other.end_us < event.start_us
-            if plan.route == "before"
-            else other.start_us > event.end_us
-        )
-        and other.camera in (plan.cameras or finder.names)
-        and (plan.from_us or 0) <= other.start_us <= (plan.to_us or finder.now_us)
-    ][:_MAX_VISITS]
+    from_us, to_us = plan.from_us or 0, plan.to_us or finder.now_us
+    if plan.route == "before":
+        to_us = min(to_us, event.start_us)
+    else:
+        from_us = max(from_us, event.end_us + 1)
+    others = []
+    if from_us < to_us:
+        wanted = EventFilter(cameras=plan.cameras, from_us=from_us or None, to_us=to_us)
+        same = await finder.data.similar_events(event.id, _MAX_VISITS, wanted)
+        likely = [each for each in same.found if each.likeness >= same.likely]
+        others = [each.event for each in likely or same.found]
     if not others:
         return translate("I found no similar sighting, but can miss one."), [event]
     listed = "; ".join(map(describe_event, others))
