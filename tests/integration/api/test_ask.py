@@ -123,7 +123,7 @@ async def test_answer_has_the_documented_shape(shared: QuestionGateway) -> None:
          [("gate", 0), ("gate", 20)]),
         ("find dogs {m}", "1 dog", [("yard", 80)]),
         ("was there a dog in the yard {m}?", "Yes. A dog was at yard", [("yard", 80)]),
-        ("was there a dog at the gate {m}?", "{dark}", []),
+        ("was there a dog at the gate {m}?", "is missing at gate", []),
         ("was there a bus in the yard {m}?", "No bus was seen at yard", []),
         ("did anyone say fire {m}?", "Yes. A spoken sentence with", [("yard", 16)]),
         ("what was said {m}?", '"there is a fire"', [("yard", 16)]),
@@ -157,6 +157,8 @@ async def test_answer_cites_its_footage(
     assert said.replace("{dark}", DARK) in answer["answer"]  # names of tests tell no time
     if question.startswith("how many") and said.startswith("2 "):  # the gate has a gap
         assert "as far as I could check" in answer["answer"]
+    if "is missing" in said:
+        assert DARK in answer["coverage"]
     assert not answer["refused"]
     if cites is not None:
         assert cited(answer) == cites

@@ -198,8 +198,9 @@ async def test_question_about_appearance_uses_pictures_once(
     server.will(look)
     answer = await gateway.ask(JACKET)
     assert answer["answer"].startswith("Yes. At least 1 event")
-    for part in ("m-1", "3 people in red at gate", "Checked: 3", "Nothing was recorded at gate"):
+    for part in ("m-1", "3 people in red at gate", "Checked: 3", "is missing at gate"):
         assert part in answer["answer"]
+    assert "nothing from" in answer["coverage"]
     oldest = make_contribution(0, 0).event_id
     assert [each["event_id"] for each in answer["citations"]] == [oldest]
     assert (answer["answered_by"], answer["refused"], answer["unchecked"]) == ("m-1", False, 0)

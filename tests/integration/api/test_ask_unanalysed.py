@@ -29,4 +29,5 @@ async def test_waiting_windows_are_named_until_they_are_analysed(
     start, end = (format_clock(T0 + second * S)[11:] for second in (34, 72))
     assert re.search(f"{start} to .*{end} is not analysed yet", during["answer"])
     assert "not analysed" not in after["answer"]
-    assert re.search("Nothing was recorded.* 1 short piece", beside_gaps["answer"])
+    assert "analysis is missing at gate" in beside_gaps["answer"]
+    assert re.search(r"nothing from.* not analysed: [\w ]+ 1\b", beside_gaps["coverage"])
