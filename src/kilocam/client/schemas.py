@@ -417,6 +417,9 @@ class Plan(PlanPart):
     related: NotRequired[RelatedPart | None]
     ever: NotRequired[bool]
     action: NotRequired[bool]
+    look: NotRequired[str]
+    limit: NotRequired[int]
+    topic: NotRequired[Literal["", "help", "oldest footage"]]
     changes: NotRequired[bool]
     language: NotRequired[str]
 
