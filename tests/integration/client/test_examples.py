@@ -34,10 +34,11 @@ async def test_examples_run(server, capsys):
     await server.see()
     for example in re.findall(r"```python\n(.*?)```", PAGE.read_text(), re.DOTALL):
         await asyncio.to_thread(exec, example, {})
-    invitation, refusal, link = capsys.readouterr().out.splitlines()
+    invitation, refusal, link, answer = capsys.readouterr().out.splitlines()
     assert "/#/invitation/" in invitation
     assert refusal.startswith("422")
     assert link.startswith("/#/shared/")
+    assert "yesterday" in answer
     assert zipfile.is_zipfile("visitor.zip")
 
 
