@@ -204,7 +204,7 @@ async def count_for_each(finder: EventFinder, plan: QuestionPlan, limit_s: float
                 else "On average {number} an hour.",
                 number=translate("{whole}.{tenths}", whole=mean[0], tenths=mean[1]),
             )
-            note = join_parts(average, note)
+            headline = join_parts(headline, average)
     details = join_parts(found.missing_text if unsure else "", note)
     cited = () if plan.fewest and empty else found.events
     reply = divided_reply(finder, found, cited, headline=headline, doubt=doubt, details=details)

@@ -35,7 +35,7 @@ _HAS_THINGS = word_set("with without wearing carrying holding")
 _NO_DESCRIPTION = word_set("""
     i me we us you it is was be been do did not why so sure sorry lol ugh idea chance way true mind
     please thanks quick bit exact ballpark figure question favour favor sec good whatever missing
-    lost hour minute check status live pull
+    lost hour minute check status live pull dear
 """)
 _PLAIN_WORDS = (STOP_WORDS | LINKS | {CAMERA_MARK}) - {"every", "can", "could"} | word_set("""
     how many number count long often first last latest recent time times colour color busiest
