@@ -97,12 +97,17 @@ def _unseen_share(each: CameraCoverage) -> float:
 def describe_missing(found: Sequence[CameraCoverage], cameras: int) -> str:
     """Say briefly what is missing behind an answer; `describe_coverage` has the details."""
     text = list_missing(found, cameras)
-    if (sentences := split_sentences(text))[_MAX_SENTENCES:]:
+    if split_sentences(text)[_MAX_SENTENCES:]:
+        # An erasure or a switched-off class may have taken just what was asked for.
+        worst = max(found, key=lambda each: (_erased_us(each), bool(each.problem)))
+        problem = translate(
+            "{cameras}: {problem}", cameras=format_camera(worst.camera), problem=worst.problem
+        )
         names = [format_camera(each.camera) for each in found if not _is_complete(each)]
         many = translate("{count} cameras", count=len(names))
         where = many if names[_MAX_NAMED:] else join_words(names)
         text = join_parts(
-            sentences[0].strip() if any(map(_erased_us, found)) else "",
+            f"{capitalise(problem)}." if worst.problem else "",
             translate("Footage or analysis is missing at {cameras}.", cameras=where)
             if len(found) == cameras
             else translate("Footage or analysis is missing, or was not checked."),

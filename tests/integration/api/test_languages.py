@@ -26,14 +26,14 @@ async def search(gateway, query):
 @pytest.mark.parametrize(
     ("question", "parts"),
     [
-        ("Wie viele rote Autos waren am Tor?", ["1 rotes Auto", "(keine Antwort)"]),
+        ("Wie viele rote Autos waren am Tor?", ["1 rotes Auto", "fehlen Aufnahmen"]),
         ("War ein brauner Hund im Hof?", ["Ja. Ein brauner Hund war von"]),
         ("War eine weiße Katze da?", ["keine weiße Katze gesehen"]),
         ("Hat jemand Hilfe gesagt?", ['Ja. Ein gesprochener Satz mit "hilfe"']),
         ("War jemand länger als 2 Minuten da?", ["keine Person (mindestens 2 min lang)"]),
         ("Ist der Hund entlaufen?", ["Vielleicht.", "Ein einzelnes Bild"]),
         ("Kam seit Ostern jemand?", ["„ostern“"]),
-        ("¿Cuántos coches hubo en el portón?", ["2 coches en gate", "(sin respuesta)"]),
+        ("¿Cuántos coches hubo en el portón?", ["2 coches en gate", "Faltan grabaciones"]),
         ("¿Hubo una bici roja?", ["ninguna bicicleta roja"]),
         ("¿Cuándo vino la última persona?", ["La última persona: persona de azul"]),
         ("Avísame si vienen coches azules entre semana", ["azul", "de lunes a viernes"]),
@@ -42,6 +42,17 @@ async def search(gateway, query):
 async def test_the_answer_has_the_language_of_the_question(gateway, question, parts):
     answer = (await gateway.ask(question))["answer"]
     assert all(part in answer for part in parts), answer
+
+
+@pytest.mark.parametrize(
+    ("question", "cause"),
+    [
+        ("Wie viele rote Autos waren am Tor?", "(keine Antwort)"),
+        ("¿Cuántos coches hubo en el portón?", "(sin respuesta)"),
+    ],
+)
+async def test_the_coverage_has_the_language_of_the_question(gateway, question, cause):
+    assert cause in (await gateway.ask(question))["coverage"]
 
 
 @pytest.mark.parametrize(
