@@ -78,6 +78,9 @@ async def test_answer_has_the_documented_shape(shared: QuestionGateway) -> None:
     }
     assert set(answer) == {
         "silent_regions",
+        "statements",
+        "results",
+        "history",
         "answer",
         "citations",
         "coverage",

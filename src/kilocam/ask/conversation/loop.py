@@ -66,7 +66,7 @@ class Conversation:
         self._say("system", f"{INSTRUCTIONS}\n{toolbox.describe_cameras()}", is_own=True)
         lines = [toolbox.describe_time()]
         for turn in question.history:
-            lines.append(f"Earlier question: {turn.question}")
+            lines.append(f"Earlier question: {turn.question or 'the same with other filters'}")
             if self._aliases is None:  # an answer may have any plate
                 lines.append(f"Its answer: {json.dumps(turn.answer, ensure_ascii=False)}")
         ids = next((each.event_ids for each in question.history[::-1] if each.event_ids), ())

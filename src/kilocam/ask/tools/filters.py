@@ -29,7 +29,7 @@ from kilocam.ask.wording.event_text import (
     describe_word_limits,
     quote,
 )
-from kilocam.core import DAY_US, ConfigError, parse_time
+from kilocam.core import DAY_US, HOUR_US, MINUTE_US, ConfigError, parse_time
 from kilocam.core.languages import translate
 from kilocam.core.names import fold_name
 from kilocam.core.schedules.weekly import split_times
@@ -207,7 +207,10 @@ async def find_matches(
 
 def make_chips(finder: EventFinder, plan: QuestionPlan) -> tuple[Chip, ...]:
     """Name the time, the cameras and the other filters of a plan."""
-    when = format_period(plan.from_us, plan.to_us, finder.now_us) if plan.to_us else ""
+    from_us, to_us = plan.from_us or 0, plan.to_us or 0
+    if to_us - from_us > HOUR_US:  # seconds would only distract
+        from_us, to_us = from_us - from_us % MINUTE_US, to_us + -to_us % MINUTE_US
+    when = format_period(from_us, to_us, finder.now_us) if to_us else ""
     chips = (
         Chip(kind="time", text=when),
         Chip(kind="cameras", text=describe_place(plan) or translate("all cameras")),
