@@ -17,7 +17,7 @@ from kilocam.ask.answers.camera_status import (
 from kilocam.ask.answers.class_checks import ClassCheck
 from kilocam.ask.answers.comparisons import compare_counts, find_busiest
 from kilocam.ask.answers.conditions import choose_condition_answer, resolve_conditions
-from kilocam.ask.answers.counts import is_countable
+from kilocam.ask.answers.counts import count_events, describe_counts, is_countable
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.misheard_speech import add_misheard_speech, find_spoken_words
 from kilocam.ask.answers.open_questions import answer_open_question
@@ -51,7 +51,12 @@ from kilocam.ask.text_format import (
 )
 from kilocam.ask.types import BUILT_IN, CurrentPicture, Reply
 from kilocam.ask.wording.answer_text import format_answer, format_pending_answer
-from kilocam.ask.wording.event_text import describe_classes, describe_scope, quote_words
+from kilocam.ask.wording.event_text import (
+    describe_classes,
+    describe_scope,
+    quote_words,
+    repeat_note,
+)
 from kilocam.core.ids import EventSource
 from kilocam.core.languages import translate, translate_count
 from kilocam.core.types.object_classes import DETECTOR_LABELS, SPEECH
@@ -146,7 +151,11 @@ async def _answer_events(finder: EventFinder, plan: QuestionPlan, pictures_s: fl
     is_general = plan.unusual or plan.away or not plan.labels
     if plan.intent is Intent.SUMMARY and is_general and is_countable(plan) and not plan.now:
         return await summarise(finder, plan)
-    found = found_by_plan = await finder.find(plan)
+    needs_events = plan.present or plan.now or plan.newest or plan.is_uncertain or plan.has_words
+    is_sum = plan.intent is Intent.COUNT and is_countable(plan) and not needs_events
+    found = found_by_plan = await finder.find(plan, is_one_page=is_sum)
+    if is_sum and not found.has_all:
+        return await _answer_sum(finder, await finder.with_coverage(found))
     check = ClassCheck(finder, pictures_s) if plan.intent is Intent.ANY else None
     if not found.events:
         found = await _find_in_texts(finder, found)
@@ -186,6 +195,13 @@ async def _answer_events(finder: EventFinder, plan: QuestionPlan, pictures_s: fl
     if plan.description and (found.events or reply.refused):
         return replace(reply, missing_model=await _find_missing_model(finder, plan))
     return reply
+
+
+async def _answer_sum(finder: EventFinder, found: PlanResult) -> Reply:
+    """The database counts what is too much to read."""
+    counts = await count_events(finder, found, (found.from_us or 0, found.to_us))
+    text = join_parts(describe_counts(found, counts), repeat_note(found), found.missing_text)
+    return finder.make_reply(found, text, found.events)
 
 
 def _external_class(found: PlanResult) -> str:

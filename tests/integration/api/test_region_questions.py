@@ -391,3 +391,22 @@ async def test_open_question_is_answered_in_its_region_unless_that_is_older(twin
     assert vision.prompts == ["What does he wear?", "Was it sunny?"]
     plan = {"intent": "summary", "action": True, "cameras": ["south-gate"]}
     assert "is walking" in ok(await centre.admin().post("/v1/ask", json={"plan": plan}))["answer"]
+
+
+async def test_large_counts_and_oldest_footage_come_from_regions(twins):
+    centre, span = twins.linked.centre, f"{format_time(T0 - 9 * S)}/{SPAN['to']}"
+    async with compact_client(centre) as client:
+        given = {"classes": ["bird"], "when": span, "by": "camera"}
+        counted = text_of(await client.call_tool("count", given))
+        status = text_of(await client.call_tool("status", {"cameras": ["north-gate"]}))
+    assert "Total: 690." in counted
+    assert "north-gate: 490 (71 %)" in counted
+    assert "Oldest of these" in status
+    plan = {
+        "intent": "count",
+        "classes": ["bird"],
+        "from": span.split("/", maxsplit=1)[0],
+        "to": SPAN["to"],
+    }
+    answer = ok(await centre.admin().post("/v1/ask", json={"plan": plan}))
+    assert answer["answer"].startswith("690 birds")

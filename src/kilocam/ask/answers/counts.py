@@ -9,7 +9,9 @@ from kilocam.ask.answers.condition_checks import is_excluded, needs_neighbours
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.plan import QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plan_result import PlanResult
-from kilocam.core.languages import translate
+from kilocam.ask.text_format import join_parts
+from kilocam.ask.wording.event_text import describe_matches, describe_shares
+from kilocam.core.languages import capitalise, translate
 from kilocam.core.types.object_classes import CAMERA_GROUPS, KIND_OF, TEXT
 from kilocam.events.kinds.event_attributes import STATE
 from kilocam.events.reports.digest.daily_digest import EventCounts
@@ -81,6 +83,16 @@ async def count_events(
 def total_count(counts: Sequence[EventCounts]) -> int:
     """Add up all cameras, classes and times."""
     return sum(sum(each.by_part.values()) for each in counts)
+
+
+def describe_counts(found: PlanResult, counts: Sequence[EventCounts]) -> str:
+    """Give the total, and its parts by class and by camera."""
+    classes, cameras = Counter[str](), Counter[str]()
+    for each in counts:
+        classes[each.label] += total_count([each])
+        cameras[each.camera] += total_count([each])
+    matches = describe_matches(found, classes.total())
+    return join_parts(f"{capitalise(matches)}.", *describe_shares(classes, cameras))
 
 
 def _without_doubles(counts: Sequence[EventCounts]) -> list[EventCounts]:

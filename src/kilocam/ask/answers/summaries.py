@@ -9,7 +9,7 @@ from itertools import pairwise
 from kilocam.ask.answers.blind_times import BLINDING_FAULTS
 from kilocam.ask.answers.camera_status import describe_fault
 from kilocam.ask.answers.condition_checks import is_excluded, is_wanted
-from kilocam.ask.answers.counts import count_events, total_count
+from kilocam.ask.answers.counts import count_events, describe_counts, total_count
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.unknown_things import add_unknown_things
 from kilocam.ask.plan import QuestionPlan
@@ -26,14 +26,12 @@ from kilocam.ask.types import Reply, SummarySection
 from kilocam.ask.wording.answer_text import format_answer, sort_by_time
 from kilocam.ask.wording.event_text import (
     describe_event,
-    describe_matches,
     describe_object,
-    describe_shares,
     name_class,
     quote,
 )
 from kilocam.core.languages import capitalise, translate, translate_count
-from kilocam.core.types.object_classes import SPEECH
+from kilocam.core.types.object_classes import SPEECH, TEXT
 from kilocam.core.units import SECOND_US
 from kilocam.events.reports.digest.anomalies import MIN_DAYS, describe_anomaly
 from kilocam.events.reports.digest.daily_digest import DigestAnomaly, EventCounts
@@ -221,15 +219,7 @@ def _describe_totals(found: PlanResult, counts: Sequence[EventCounts]) -> Summar
     if found.has_all:
         text, _ = format_answer(replace(found, has_said_missing=True))
         return SummarySection(kind="totals", text=text)
-    classes, cameras = Counter[str](), Counter[str]()
-    for each in counts:
-        classes[each.label] += total_count([each])
-        cameras[each.camera] += total_count([each])
-    matches = describe_matches(found, classes.total())
-    return SummarySection(
-        kind="totals",
-        text=join_parts(f"{capitalise(matches)}.", *describe_shares(classes, cameras)),
-    )
+    return SummarySection(kind="totals", text=describe_counts(found, counts))
 
 
 async def _find_incidents(
@@ -237,7 +227,7 @@ async def _find_incidents(
 ) -> SummarySection | None:
     """An incident is as rare as its rarest class is at its camera in the period.
 
-    A weak detection is rare because it is a mistake, so it counts least.
+    A weak detection is rare because it is a mistake, so it counts least, as a sign does.
     """
     totals = {(e.camera, e.label): total_count([e]) for e in counts if e.label != SPEECH}
     events = {each.id: each for each in found.events}
@@ -247,7 +237,7 @@ async def _find_incidents(
     matches = [
         SearchMatch(
             event=each,
-            score=0 if is_weak(each) else 1 / totals[each.camera, each.label],
+            score=0 if is_weak(each) or each.label == TEXT else 1 / totals[each.camera, each.label],
             matched=frozenset(),
         )
         for each in events.values()

@@ -4,7 +4,8 @@ from collections.abc import Sequence
 
 INSTRUCTIONS = """\
 You answer questions about the user's security cameras. Call tools to get facts; never guess.
-Give tools only the filters that the user asked for, and times as English words. An event is one \
+Give tools only the filters that the user asked for, and times as English words: for "how many \
+buses each day?", count takes {"classes": ["bus"], "by": "day"}. An event is one \
 sighting, so one person can count several times. A class with "?" is unsure; look can tell more. \
 To tell what happened, find the events, and look at the few that matter.
 Then answer in the language of the question, in a few short sentences of plain text, the most \

@@ -56,6 +56,7 @@ def make_reply(toolbox: Toolbox, checked: CheckedAnswer | None, model: str) -> R
         headline=headline,
         doubt=doubt,
         citations=citations,
+        refused=checked is None,
         by=model,
         plan=to_public(plan).model_copy(update={"language": current_language()}) if plan else None,
         condition=proposals[-1].proposal.condition

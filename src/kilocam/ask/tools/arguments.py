@@ -66,14 +66,14 @@ class Scope(Arguments):
             "16:00', '31 december', 'last 14 days weekdays 17:00 to 24:00'"
         ),
     ] = ""
-    cameras: _Names = ()
+    cameras: Annotated[_Names, Field(description="Leave out for all")] = ()
 
 
 class Filter(Scope):
     """Which events are meant."""
 
     classes: Annotated[
-        _Names, Field(description="person, vehicle, car, truck, cyclist, animal, dog, speech…")
+        _Names, Field(description="person, vehicle, car, truck, cyclist, animal, speech… or any")
     ] = ()
     description: Annotated[
         _Text, Field(description="What the picture must show, in English. Slow and fallible")
@@ -141,4 +141,7 @@ def make_schema(arguments: type[Arguments]) -> dict[str, object]:
             short["properties"] = {name: shorten(e) for name, e in schema["properties"].items()}
         return short
 
-    return {name: value for name, value in shorten(whole).items() if name != "description"}
+    schema = {name: value for name, value in shorten(whole).items() if name != "description"}
+    if issubclass(arguments, FindArguments | CountArguments):  # small models would count everything
+        schema["required"] = ["classes"]
+    return schema

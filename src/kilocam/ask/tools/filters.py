@@ -58,7 +58,7 @@ def find_cameras(finder: EventFinder, names: Sequence[str]) -> tuple[str, ...]:
             known = ", ".join(finder.names[:_MAX_LISTED])
             raise WrongCall(f"there is no camera {name!r}; choose from {known}")
         found += ids
-    return tuple(dict.fromkeys(found))
+    return () if found[1:] and {*found} == {*finder.names} else tuple(dict.fromkeys(found))
 
 
 def read_when(finder: EventFinder, words: str, intent: Intent = Intent.FIND) -> QuestionPlan:

@@ -39,7 +39,7 @@ async def propose(evidence: Evidence, given: ProposeArguments, limit_s: float) -
 
 
 async def _propose_clips(evidence: Evidence, given: ProposeArguments) -> Outcome:
-    if given.classes or given.description or given.more != FurtherFilters():
+    if {*given.classes} - {"any"} or given.description or given.more != FurtherFilters():
         raise WrongCall("a clip takes either events, or cameras and when; find the events first")
     plan = None
     if given.events:
@@ -95,6 +95,7 @@ async def _find_recorded(
     finder = evidence.finder
     cameras, times = find_cameras(finder, given.cameras), read_when(finder, given.when)
     plan = with_time(finder, QuestionPlan(intent=Intent.FIND, cameras=cameras), times)
+    cameras = cameras or tuple(finder.names)
     whole = Span(start_us=plan.from_us or 0, end_us=plan.to_us or 0)
     is_short = times.from_us and not times.hours and whole.end_us - whole.start_us <= 7 * DAY_US
     if not (is_short and 0 < len(cameras) <= _MAX_CAMERAS):

@@ -88,7 +88,7 @@ def test_supported_statement_is_shown_without_its_handles(text):
 def test_unsupported_answer_is_replaced_by_the_table(text):
     reply = answer(text)
     assert reply.statements == ()
-    assert "could check" in reply.headline
+    assert (reply.refused, "could check" in reply.headline) == (True, True)
     assert "7 people since 2026-09-17 00:00: on 2026-09-17 (1)" in reply.answer
     assert [each.handle for each in reply.results] == ["r1", "r2", "r3", "r4"]
 
