@@ -54,6 +54,7 @@ from kilocam.sites.regions.questions.queries import RegionalSearch
 from kilocam.sites.regions.questions.shared_reads import (
     ActionOfEvent,
     CamerasInTime,
+    CameraTimes,
     CountsBetween,
     PicturesToCheck,
     QuestionAboutNow,
@@ -235,10 +236,11 @@ class RegionalReads(_ReadsWithSiteSetups):
     async def oldest_footage(self, added_us: Mapping[str, int]) -> dict[str, int]:
         parts = await self._shared.oldest.gather(
             self.caller,
-            lambda name: {e: added_us[e] for e in added_us if self._home(e) == name},
+            lambda name: CameraTimes({e: added_us[e] for e in added_us if self._home(e) == name}),
             added_us,
         )
-        return {e: part[e] for name, part in parts.items() for e in part if self._home(e) == name}
+        found = ((name, *each) for name, part in parts.items() for each in part.by_camera.items())
+        return {camera: at_us for name, camera, at_us in found if self._home(camera) == name}
 
     @override
     async def rules(self, camera: str) -> list[CameraRule]:

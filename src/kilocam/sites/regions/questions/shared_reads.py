@@ -98,6 +98,13 @@ class QuestionAboutNow:
 
 
 @dataclass(frozen=True, slots=True)
+class CameraTimes:
+    """A moment for each of some cameras."""
+
+    by_camera: Mapping[str, Micro]
+
+
+@dataclass(frozen=True, slots=True)
 class _Footage:
     by_camera: Mapping[str, SharedFootage]
 
@@ -119,9 +126,7 @@ class SharedReads:
         share = regions.share
         self.hours = share("count_by_hour", HoursRequest, Hours, sources.charts.hours, longest_s=30)
         self.footage = share("ask_footage", CamerasInTime, _Footage, self._footage)
-        self.oldest = share(
-            "ask_oldest", dict[str, Micro], dict[str, int], lambda c, e: reads(c).oldest_footage(e)
-        )
+        self.oldest = share("ask_oldest", CameraTimes, CameraTimes, self._oldest)
         self.rules = share("ask_rules", CamerasInTime, list[CameraRule], self._rules)
         self.visits = share("ask_visits", dict[str, int], list[_Visit], self._visits)
         self.analysis = share(
@@ -179,6 +184,9 @@ class SharedReads:
                 footage = await reads.footage(camera, given.from_us, given.to_us)
                 found[camera] = SharedFootage.of(footage)
         return _Footage(found)
+
+    async def _oldest(self, caller: Caller, given: CameraTimes) -> CameraTimes:
+        return CameraTimes(await self._reads(caller).oldest_footage(given.by_camera))
 
     async def _rules(self, caller: Caller, given: CamerasInTime) -> list[CameraRule]:
         found = []
