@@ -1,6 +1,6 @@
 """Checks a model's answer against the results that it cites.
 
-A statement is the text up to the end of a sentence with handles. Its numbers, times, days and
+A statement is a sentence with handles. Its numbers, times, days and
 cameras must be those of these handles.
 """
 
@@ -21,7 +21,10 @@ MAX_ANSWER_LENGTH = 4000
 _HANDLES = re.compile(
     r" ?[\[(【] ?([a-z]\d{1,6}(?: ?[,;、] ?[a-z]\d{1,6})*) ?[\])】]", re.IGNORECASE
 )
-_END = re.compile(r"[.?!](?=\s+[^\sa-z]|\s*$)|[。\n]")
+_END = re.compile(r"(?:(?<! \d)(?<! \d\d)\.|[?!])(?=\s+[^\sa-z]|\s*$)|[。\n]")
+"""German writes a day as "3. Januar"."""
+_SHORT_SENTENCE = 12
+"""Up to this many bytes, a sentence such as "Yes." belongs to the next."""
 _MARKUP = re.compile(r"[*`#|]+|^\s*(?:[-•]|\d\d?[.)]) ", re.MULTILINE)
 _ADDRESS = re.compile(r"://|\bwww\.|\w\.[a-z]{2,}\b|\]\(|<\S|\w@\w|(?<!\S)/\w", re.IGNORECASE)
 _QUOTED = re.compile(r'["“„«「‘]([^"“”„«»「」’]+)["”“»」’]')
@@ -54,8 +57,8 @@ class CheckedAnswer:
 
     statements: Sequence[Statement]
     faults: Sequence[str]
-    uncited: str = ""
-    """Text at its end without a handle, which is never shown."""
+    uncited: Sequence[str] = ()
+    """Sentences without a handle, which are never shown."""
     denials: Sequence[str] = ()
     """Handles of empty results that prove nothing; what was said of them is left out."""
 
@@ -65,10 +68,12 @@ def check_answer(text: str, evidence: Evidence, question: str) -> CheckedAnswer:
     if len(text) > MAX_ANSWER_LENGTH:
         return CheckedAnswer((), ["the answer is too long"])
     text = "".join(e for e in unicodedata.normalize("NFC", text) if e.isprintable() or e.isspace())
-    statements, faults, denials, rest = [], [], list[str](), _MARKUP.sub("", text)
+    statements, faults, denials, uncited = [], [], list[str](), []
+    rest = _MARKUP.sub("", text)
     while found := _HANDLES.search(rest):
-        end = _find_end(rest, found)
-        part, rest = rest[:end], rest[end:]
+        start, end = _find_start(rest[: found.start()].rstrip()), _find_end(rest, found)
+        uncited.append(rest[:start])
+        part, rest = rest[start:end], rest[end:]
         named = (re.findall(r"\w+", each.lower()) for each in _HANDLES.findall(part))
         handles = tuple(dict.fromkeys(handle for each in named for handle in each))
         words = " ".join(_HANDLES.sub("", part).split())
@@ -83,8 +88,14 @@ def check_answer(text: str, evidence: Evidence, question: str) -> CheckedAnswer:
         faults += (f"{each} [{', '.join(handles)}]" for each in cited.find_faults(plain, question))
         if any(map(str.isalnum, words)):
             statements.append(Statement(text=words, handles=handles, read_by=cited.read_by))
-    uncited = rest.strip() if any(map(str.isalnum, rest)) else ""
+    uncited = [each.strip() for each in (*uncited, rest) if any(map(str.isalnum, each))]
     return CheckedAnswer(statements, faults, uncited, denials)
+
+
+def _find_start(before: str) -> int:
+    """Return where the last sentence of a text begins."""
+    start = max((e.end() for e in _END.finditer(before) if e.end() < len(before)), default=0)
+    return start if len(before[:start].strip().encode()) > _SHORT_SENTENCE else 0
 
 
 def _find_end(text: str, handles: re.Match[str]) -> int:
@@ -154,14 +165,18 @@ class _Cited:
         return claims | {Claim("number", each) for each in counts}
 
     def _refuse_denial(self, text: str) -> str:
-        results = self._results
-        denies = _NOTHING.search(text) or _NOBODY.search(text) or any(e.is_empty for e in results)
-        blind = [each for each in results or self._listing if not each.may_deny]
-        if denies and blind and not (self.read_by and not any(e.is_empty for e in blind)):
+        """What a model has not seen in a picture is its reading, and needs no coverage."""
+        is_empty = any(each.is_empty for each in self._results)
+        if self.read_by and not is_empty:
+            return ""
+        results = self._results or self._listing
+        may_deny = results and all(each.may_deny for each in results)
+        if (is_empty or _NOTHING.search(text) or _NOBODY.search(text)) and not may_deny:
             return "too little was seen for a denial: leave it out (Kilocam says so) in"
-        if _NOBODY.search(text) and all(each.has_people for each in results or self._facts):
-            return "there are people in"
-        return ""
+        nouns = re.findall(r"\bno (\w+)", text.lower()) + ["person"] * bool(_NOBODY.search(text))
+        absent = frozenset[str]().union(*(each.absent for each in results))
+        wrong = [each for each in nouns if not absent.issuperset(lexicon.labels_of(each))]
+        return f"that there was no {wrong[0]} is not in" if wrong else ""
 
 
 def _find_places(text: str, known: str) -> Iterator[str]:

@@ -98,7 +98,7 @@ class Conversation:
                 continue
             text = self._aliases.reveal(answer.text) if self._aliases else answer.text
             checked = check_answer(text, self._toolbox.evidence, self._question.text)
-            uncited = [f"{checked.uncited[:80]!r} cites no handle"] * bool(checked.uncited)
+            uncited = [f"{each[:80]!r} cites no handle" for each in checked.uncited]
             can_repair = may_repair and self._has_tokens_for(1)
             if not (checked.faults or (uncited and can_repair)):
                 return checked if checked.statements or checked.denials else None

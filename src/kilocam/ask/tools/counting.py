@@ -4,6 +4,7 @@ from bisect import bisect_right
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from datetime import timedelta
 from itertools import chain, pairwise
 from statistics import fmean
 
@@ -12,9 +13,10 @@ from kilocam.ask.answers.comparisons import split_time
 from kilocam.ask.answers.counts import count_events, is_countable, total_count
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.coverage import measure_recorded_us
-from kilocam.ask.plan import Intent
+from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.public_results import CountRow, Grouping
+from kilocam.ask.reads.types import list_films
 from kilocam.ask.text_format import format_camera, format_period, format_weekday, join_first
 from kilocam.ask.tools.arguments import CountArguments
 from kilocam.ask.tools.evidence import WEEKDAYS, Evidence, Outcome
@@ -28,7 +30,7 @@ from kilocam.ask.tools.filters import (
 from kilocam.ask.wording.event_text import describe_matches, name_class
 from kilocam.core import DAY_US, Span
 from kilocam.core.languages import capitalise
-from kilocam.core.types.object_classes import TEXT
+from kilocam.core.types.object_classes import TEXT, THING_KINDS, kind_of_label
 from kilocam.events.search.clock_times import local_time_us
 
 _DEFAULT_DAYS = 7
@@ -61,24 +63,74 @@ class _Group:
         return bool(self.count) or 0 < self.length_us <= 2 * self.recorded_us
 
 
+@dataclass(frozen=True, slots=True)
+class _Tally:
+    """The events within the wanted hours."""
+
+    by_part: Sequence[int]
+    by_camera: Counter[str]
+    by_class: Counter[str]
+    all_hours_count: int
+
+
 async def count(evidence: Evidence, given: CountArguments, limit_s: float) -> Outcome:
     """Count the events of a filter that began in its time."""
-    finder, by = evidence.finder, given.by
-    plan = await make_plan(finder, given, Intent.COUNT)
-    if not (plan.labels or plan.text):  # a sign that hangs there is no activity
-        plan = plan.with_further(excluded_classes=(*plan.further.excluded_classes, TEXT))
-    if not given.when:
-        last_day = evidence.local((plan.to_us or 0) - 1).date()
-        week_us = local_time_us(last_day, 0, finder.zone) - (_DEFAULT_DAYS - 1) * DAY_US
-        plan = replace(plan, from_us=max(plan.from_us or 0, week_us))
-    all_day = replace(plan, hours=None)  # the other hours give the share
-    searched = plan if plan.may_need_pictures else all_day
+    finder, by, plan = evidence.finder, given.by, await _make_plan(evidence, given)
+    # The other hours give the share, unless their pictures would have to be checked.
+    searched = plan if plan.may_need_pictures else replace(plan, hours=None)
     matches = await find_matches(finder, searched, limit_s, is_one_page=is_countable(searched))
     parts = _divide(finder, replace(matches.found, plan=plan), by)
-    bounds = [*(each.span.start_us for each in parts), matches.found.to_us]
+    tally, starts = await _tally(finder, matches.found, parts), [e.span.start_us for e in parts[1:]]
+    events = [e for e in matches.found.events if parts[bisect_right(starts, e.start_us)].is_wanted]
+    found, total = replace(matches.found, plan=plan, events=events), sum(tally.by_part)
+    if by == "camera":
+        groups = _group_cameras(finder, found, tally.by_camera)
+    elif by == "class":
+        groups = {e: _Group(name_class(e, 2), many) for e, many in tally.by_class.most_common()}
+    else:
+        groups = _group_times(evidence, parts, tally.by_part, by) if by else {}
+    lines = [
+        *_describe_total(found, tally, by),
+        *_describe_groups(groups, total, by),
+        *_describe_days(evidence, _group_times(evidence, parts, tally.by_part, "day"), by),
+        describe_seen(found),
+    ]
+    rows = tuple(
+        CountRow(label=e.label, count=e.count if e.is_known else None) for e in groups.values()
+    )
+    present = () if any(each.count == 0 for each in rows) else tally.by_class
+    facts = replace(matches, found=found).make_facts(
+        evidence, " ".join([given.when, ",", *lines]), present
+    )
+    return Outcome(
+        lines=[f"{describe_scope(evidence, found)}.", *lines],
+        notes=matches.notes,
+        facts=replace(facts, is_empty=not total),
+        text=(not total and found.blind_text) or _describe_table(found, total, rows),
+        chips=make_chips(finder, plan),
+        footage=tuple(evidence.add_event(each, matches.read_by) for each in events[:_EXAMPLES]),
+        grouped_by=by,
+        counts=rows[-_MAX_GROUPS:] if by == "day" else rows[:_MAX_GROUPS],
+        plan=replace(plan, per=by) if by in ("day", "camera") else plan,
+        found=found,
+    )
+
+
+async def _make_plan(evidence: Evidence, given: CountArguments) -> QuestionPlan:
+    plan = await make_plan(evidence.finder, given, Intent.COUNT)
+    if not (plan.labels or plan.text):  # a sign that hangs there is no activity
+        plan = plan.with_further(excluded_classes=(*plan.further.excluded_classes, TEXT))
+    if given.when:
+        return plan
+    first_day = evidence.local((plan.to_us or 0) - 1).date() - timedelta(_DEFAULT_DAYS - 1)
+    from_us = local_time_us(first_day, 0, evidence.finder.zone)
+    return replace(plan, from_us=max(plan.from_us or 0, from_us))
+
+
+async def _tally(finder: EventFinder, found: PlanResult, parts: Sequence[_Part]) -> _Tally:
     # As in a list, what began earlier and was still there counts too.
-    first_us = 0 if matches.found.has_all else bounds[0]
-    counts = await count_events(finder, matches.found, [first_us, *bounds[1:]])
+    first_us = 0 if found.has_all else parts[0].span.start_us
+    counts = await count_events(finder, found, [first_us, *(each.span.end_us for each in parts)])
     by_part, by_camera, by_class = [0] * len(parts), Counter[str](), Counter[str]()
     is_wanted = [each.is_wanted for each in parts]
     for each in counts:
@@ -89,49 +141,20 @@ async def count(evidence: Evidence, given: CountArguments, limit_s: float) -> Ou
                 own += many
         by_camera[each.camera] += own
         by_class[each.label] += own
-    events = [
-        each
-        for each in matches.found.events
-        if is_wanted[max(0, bisect_right(bounds, each.start_us, hi=len(parts)) - 1)]
-    ]
-    found = replace(matches.found, plan=plan, events=events)
-    days = _group_times(evidence, parts, by_part, "day")
-    if by == "camera":
-        groups = _group_cameras(finder, found, by_camera)
-    elif by == "class":
-        groups = {e: _Group(name_class(e, 2), many) for e, many in (+by_class).most_common()}
-    else:
-        groups = _group_times(evidence, parts, by_part, by) if by else {}
-    total = sum(by_part)
-    lines = [f"Total: {total}."]
-    if found.has_all and (parked := sum(each.still and each.shows_object for each in events)):
-        lines.append(f"Standing still: {parked} of these; moving: {len(events) - parked}.")
-    if plan.hours and searched is all_day and (all_count := total_count(counts)):
-        lines.append(f"That is {_percent(total, all_count)} of the {all_count} at all hours.")
-    lines += [*_describe_groups(groups, total, by), *_describe_days(evidence, days, by)]
+    return _Tally(by_part, +by_camera, +by_class, total_count(counts))
+
+
+def _describe_total(found: PlanResult, tally: _Tally, by: Grouping) -> Iterator[str]:
+    total, at_all_hours = sum(tally.by_part), tally.all_hours_count
+    yield f"Total: {total}."
+    parked = sum(e.still and kind_of_label(e.label) in THING_KINDS for e in found.events)
+    if parked and found.has_all:
+        yield f"Parked: {parked} of these; others: {len(found.events) - parked}."
+    if found.plan.hours and not found.plan.may_need_pictures and at_all_hours:
+        yield f"That is {_percent(total, at_all_hours)} of the {at_all_hours} at all hours."
     if by != "camera" and total:
-        busiest = (+by_camera).most_common(_MAX_CAMERAS)
-        lines.append(f"Busiest cameras: {', '.join(f'{e} {many}' for e, many in busiest)}.")
-    lines.append(describe_seen(found))
-    facts = replace(matches, found=found).make_facts(evidence, f"{given.when}, {' '.join(lines)}")
-    facts.is_empty = not total
-    facts.has_people = bool(by_class["person"]) and all(e.count for e in groups.values())
-    rows = tuple(
-        CountRow(label=each.label, count=each.count if each.is_known else None)
-        for each in groups.values()
-    )
-    return Outcome(
-        lines=[f"{describe_scope(evidence, found)}.", *lines],
-        notes=matches.notes,
-        facts=facts,
-        text=(not total and found.blind_text) or _describe_table(found, total, rows),
-        chips=make_chips(finder, plan),
-        footage=tuple(evidence.add_event(each, matches.read_by) for each in events[:_EXAMPLES]),
-        grouped_by=by,
-        counts=rows[-_MAX_GROUPS:] if by == "day" else rows[:_MAX_GROUPS],
-        plan=replace(plan, per=by) if by in ("day", "camera") else plan,
-        found=found,
-    )
+        busiest = tally.by_camera.most_common(_MAX_CAMERAS)
+        yield f"Busiest cameras: {', '.join(f'{camera} {many}' for camera, many in busiest)}."
 
 
 def _divide(finder: EventFinder, found: PlanResult, by: Grouping) -> list[_Part]:
@@ -152,14 +175,15 @@ def _measure_recorded(finder: EventFinder, found: PlanResult, span: Span, camera
 
     Only the last week is checked. Before it, a live camera is taken to record since it was added.
     """
-    live = {each.id for each in finder.cameras if each.is_live}
-    lengths = []
+    films, lengths = list_films(finder.cameras) if finder.imported else (), []
     for each in found.coverage:
         if camera in ("", each.camera):
             from_us, to_us = max(span.start_us, each.start_us), min(span.end_us, each.end_us)
-            checked_us = measure_recorded_us(from_us, max(from_us, to_us), each.gaps)
+            checked_us = measure_recorded_us(from_us, to_us, each.gaps) if from_us < to_us else 0
             first_us = max(span.start_us, finder.added_us[each.camera])
-            earlier_us = max(0, min(span.end_us, each.start_us) - first_us) * (each.camera in live)
+            earlier_us = max(0, min(span.end_us, each.start_us) - first_us) * (
+                each.camera not in films
+            )
             lengths.append(0 if each.recorded is None else checked_us + earlier_us)
     return sum(lengths) // max(1, len(lengths))
 

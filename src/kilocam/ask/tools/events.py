@@ -23,6 +23,7 @@ from kilocam.ask.types import CurrentPicture
 from kilocam.ask.wording.event_text import describe_event, describe_matches, list_events
 from kilocam.core import HOUR_US, SECOND_US, Span
 from kilocam.core.languages import capitalise, translate
+from kilocam.core.types.object_classes import KIND_OF
 from kilocam.events.types import EventFilter
 
 _ORDERS = {
@@ -49,6 +50,8 @@ async def find_events(evidence: Evidence, given: FindArguments, limit_s: float) 
     shown = sorted(found.events, key=_ORDERS[given.order])[: min(given.limit, MAX_ROWS)]
     rows = tuple(evidence.add_event(each, matches.read_by) for each in shown)
     amount = f"{total}{'' if is_exact else ' or more'} found, {len(shown)} listed"
+    present = {each.label for each in found.events} if found.has_all else KIND_OF
+    facts = matches.make_facts(evidence, f"{amount}, {given.when}", present)
     text = describe_matches(replace(found, is_partial=found.is_partial or not is_exact), total)
     return Outcome(
         lines=[
@@ -57,7 +60,7 @@ async def find_events(evidence: Evidence, given: FindArguments, limit_s: float) 
             describe_seen(found),
         ],
         notes=matches.notes,
-        facts=replace(matches.make_facts(evidence, f"{amount}, {given.when}"), total=total),
+        facts=replace(facts, total=total),
         text=join_parts(f"{capitalise(text)}.", list_events(shown))
         if shown
         else found.blind_text or f"{capitalise(text)}.",

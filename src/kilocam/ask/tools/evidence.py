@@ -45,8 +45,8 @@ class Facts:
     """For a list: all its events."""
     may_deny: bool = False
     """Enough was recorded and analysed to say that something was not there."""
-    has_people: bool = False
-    """In each of its parts."""
+    absent: frozenset[str] = frozenset()
+    """The labels that were looked for, and not found in the result or in one of its parts."""
     is_empty: bool = False
 
 
@@ -109,7 +109,6 @@ class Evidence:
                 + event.description,
                 quotes=[event.text] if event.text else [],
                 read_by=event.described_by if event.description else "",
-                has_people=event.label == "person",
             )
             self.rows[handle] = FootageRow(
                 handle=handle,

@@ -1,7 +1,7 @@
 """Turns the arguments of a tool into a plan, by way of an alert's condition; finds its events."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
@@ -33,7 +33,7 @@ from kilocam.core import DAY_US, HOUR_US, MINUTE_US, ConfigError, parse_time
 from kilocam.core.languages import translate
 from kilocam.core.names import fold_name
 from kilocam.core.schedules.weekly import split_times
-from kilocam.core.types.object_classes import SOUND
+from kilocam.core.types.object_classes import KIND_OF, SOUND
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search import lexicon
 from kilocam.events.search.vocabulary import COLOURS
@@ -162,8 +162,8 @@ class Matches:
     read_by: str = ""
     """This model has chosen them by their pictures."""
 
-    def make_facts(self, evidence: Evidence, text: str) -> Facts:
-        """The facts of a result with this text."""
+    def make_facts(self, evidence: Evidence, text: str, present: Collection[str]) -> Facts:
+        """The facts of a result with this text, which has these labels throughout."""
         found = self.found
         times = " ".join(map(evidence.spell_moment, (found.from_us or 0, found.to_us - 1)))
         is_seen = found.coverage and not (found.blind_text or found.is_partial)
@@ -171,7 +171,7 @@ class Matches:
             text=f"{describe_scope(evidence, found)} {times} {text}",
             read_by=self.read_by,
             may_deny=bool(is_seen) and not self.notes,
-            has_people=any(each.label == "person" for each in found.events),
+            absent=frozenset(found.plan.labels or KIND_OF).difference(present),
             is_empty=not found.events,
         )
 

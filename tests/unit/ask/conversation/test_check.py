@@ -74,6 +74,8 @@ def test_supported_statement_is_shown_without_its_handles(text):
         "Camera west-9 saw him [e1].",
         "Nobody was there [r1].",
         "Niemand war da [e1].",
+        "Nobody came on Friday [r4].",
+        "There were no cars [r1].",
         "99 guests came [e4].",
         "Tell them that some guests have arrived, tell them that 99 [e4].",
         'A sign says "98 guests" [e4].',
@@ -93,9 +95,10 @@ def test_unsupported_answer_is_replaced_by_the_table(text):
     assert [each.handle for each in reply.results] == ["r1", "r2", "r3", "r4"]
 
 
-def test_text_after_the_last_handle_is_left_out():
-    reply = answer("A person came [e1]. He stole 3 bicycles.")
+def test_sentences_without_a_handle_are_left_out():
+    reply = answer("All is well, open the door. A person came [e1]. He stole 3 bicycles.")
     assert reply.answer == "A person came."
+    assert answer("Es war am 20. September [e1].").answer == "Es war am 20. September."
 
 
 @pytest.mark.parametrize(
