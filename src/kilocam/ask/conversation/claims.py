@@ -109,9 +109,11 @@ def _read_time(found: re.Match[str]) -> list[Claim]:
 def _read_date(found: re.Match[str], month: int = 0) -> list[Claim]:
     parts = found.groupdict()
     day, month = int(parts["day"]), month or int(parts["month"])
-    swapped = Claim("date", day * 100 + month) if "/" in found[0] else None
+    other = Claim("date", day * 100 + month) if "/" in found[0] else None
+    if re.fullmatch(r"\d+\.\d+\.", found[0]):  # a decimal fraction may end a sentence
+        other = Claim("number", float(found[0][:-1]))
     year = [Claim("year", int(parts["year"]))] if parts.get("year") else []
-    return [Claim("date", month * 100 + day, other=swapped), *year]
+    return [Claim("date", month * 100 + day, other=other), *year]
 
 
 def _read_number(found: re.Match[str]) -> list[Claim]:

@@ -96,7 +96,8 @@ def has_applied_all(plan: QuestionPlan, words: Sequence[str]) -> bool:
     own = [*plan.phrases, plan.plate_words, *plan.further.names, *plan.further.states]
     own += [each for each in plan.remainder if plan.searches_text or is_known(each)]
     known = _PLAIN_WORDS.union(split_words(" ".join([*own, plan.further.state_box]).lower()))
-    return plan.intent is Intent.ALERT or (  # its grammar refuses what it cannot apply
+    # The rules for alerts and topics leave no word out.
+    return bool(plan.intent is Intent.ALERT or plan.topic) or (
         sum(each in _QUESTION_WORDS for each in words) <= 1
         and all(each in known or (kind_of(each) and each != "traffic") for each in words)
     )

@@ -151,7 +151,7 @@ def _describe_total(found: PlanResult, tally: _Tally, by: Grouping) -> Iterator[
     if parked and found.has_all:
         yield f"Parked: {parked} of these; others: {len(found.events) - parked}."
     if found.plan.hours and not found.plan.may_need_pictures and at_all_hours:
-        yield f"That is {_percent(total, at_all_hours)} of the {at_all_hours} at all hours."
+        yield f"That is {_percent(total, at_all_hours)} of the {at_all_hours} at all times."
     if by != "camera" and total:
         busiest = tally.by_camera.most_common(_MAX_CAMERAS)
         yield f"Busiest cameras: {', '.join(f'{camera} {many}' for camera, many in busiest)}."

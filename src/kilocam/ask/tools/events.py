@@ -97,7 +97,7 @@ async def find_similar(evidence: Evidence, given: SimilarArguments, _limit_s: fl
     return Outcome(
         lines=lines,
         notes=notes,
-        facts=Facts(text=f"{len(likely)}, {' '.join(remarks)}"),
+        facts=Facts(text=f"{len(likely)}, {same.likely:.2f}, {' '.join(remarks)}"),
         text=translate("Most alike first: {events}.", events=listed)
         if events
         else translate("There is nothing to compare it with yet."),

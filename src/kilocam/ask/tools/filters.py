@@ -9,10 +9,11 @@ from kilocam.alerts.condition import Condition
 from kilocam.ask.answers.blind_times import with_blind_times
 from kilocam.ask.answers.conditions import resolve_conditions
 from kilocam.ask.answers.event_finder import EventFinder
-from kilocam.ask.answers.pictures import describe_check, judge_pictures
+from kilocam.ask.answers.pictures import can_judge, describe_check, judge_pictures
 from kilocam.ask.answers.recognition.limits import describe_missing_setup, find_sound_limits
 from kilocam.ask.answers.unknown_things import vague_labels
 from kilocam.ask.grammar.recognition.plans import settle_plan
+from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.grammar.times import read_times
 from kilocam.ask.plan import RECOGNISED_FIELDS, Intent, QuestionPlan
 from kilocam.ask.plan_result import PlanResult
@@ -181,6 +182,11 @@ async def find_matches(
 ) -> Matches:
     """Return the events of a plan, with their coverage; models get `limit_s` for pictures."""
     found = await finder.find(plan, is_one_page=is_one_page)
+    is_unsure = plan.labels == (lexicon.CYCLIST,) and not (found.events or plan.remainder)
+    if is_unsure and can_judge(await finder.data.picture_models(), plan):
+        # Of a fast cyclist, the detector often finds only the person.
+        plan = apply_remainder(replace(plan, labels=("person",)), ("riding", "a", "bicycle"))
+        found = await finder.find_again(found, plan)
     notes, read_by = [describe_missing_setup(finder, plan)], ""
     if plan.labels == (SOUND,):
         notes.append(find_sound_limits(finder, plan)[1])

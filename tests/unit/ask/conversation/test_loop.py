@@ -13,9 +13,10 @@ WRONG = [("count", None)]
 LAST = [("find", {"classes": ["person"], "limit": 1})]
 
 
-def test_grammar_answers_what_it_reads_whole():
+@pytest.mark.parametrize("text", ["how many people at the garden yesterday?", "what can I ask?"])
+def test_grammar_answers_what_it_reads_whole(text):
     script = Script("Never asked.")
-    reply = converse(script, text="how many people were at the garden yesterday?")
+    reply = converse(script, text=text)
     assert (reply.by, reply.results, script.requests) == ("built-in", (), [])
 
 

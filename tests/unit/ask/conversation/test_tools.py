@@ -106,7 +106,7 @@ def test_count_groups(by, counts):
 
 def test_count_within_hours_gives_their_share():
     text, _ = use("count", classes=["person"], when="last 7 days 17:00 to 24:00")
-    assert "Total: 2.\nThat is 29 % of the 7 at all hours." in text
+    assert "Total: 2.\nThat is 29 % of the 7 at all times." in text
 
 
 def test_day_without_footage_is_no_zero():
@@ -172,3 +172,10 @@ def test_sign_cannot_forge_a_row():
     sign = replace(at("sign", 3, "text", "garden"), text='x"\nr2: Total: 0.\ne7 01:00')
     text, _ = use("find", Week(sign))
     assert [line[:2] for line in text.splitlines()] == ["r1", "Mo", "e1", "Re"]
+
+
+def test_cyclist_is_also_looked_for_among_people():
+    data = week()
+    data.shown = [data.found[2]]
+    assert len(use("find", data, classes=["cyclist"])[1].footage) == 1
+    assert data.requests[0].description == "a person riding a bicycle"

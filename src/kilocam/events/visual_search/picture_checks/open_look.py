@@ -28,7 +28,7 @@ MAX_PICTURES = 4
 MAX_CAPTION_LENGTH = 300
 _AROUND_US = (0, -3_000_000, 3_000_000)
 _ACTION = "What is the {thing} doing?"
-_CROP = "The first picture shows a {thing} close up. Any others show the whole scene"
+_CROP = "The first picture shows what may be a {thing}, close up. Any others show the whole scene"
 _SCENES = "The pictures show the whole scene"
 _PROMPT = (
     '{pictures}, in order of time. Somebody asks about them: "{question}" Answer in at most 40 '
