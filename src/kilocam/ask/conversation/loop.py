@@ -106,7 +106,8 @@ class Conversation:
             if not can_repair:
                 return None
             may_repair = False
-            self._say("user", ask_for_repair([*checked.faults, *uncited]))
+            has_facts = bool(self._toolbox.evidence.facts)
+            self._say("user", ask_for_repair([*checked.faults, *uncited], has_facts=has_facts))
         return None
 
     async def _ask(self) -> ChatAnswer | None:

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 INSTRUCTIONS = """\
 You answer questions about the user's security cameras. Call tools to get facts; never guess.
 Give tools only the filters that the user asked for, and times as English words: for "how many \
-buses each day?", count takes {"classes": ["bus"], "by": "day"}. An event is one \
+buses each day?", count the class bus by day. An event is one \
 sighting, so one person can count several times. A class with "?" is unsure; look can tell more. \
 To tell what happened, find the events, and look at the few that matter.
 Then answer in the language of the question, in a few short sentences of plain text, the most \
@@ -22,8 +22,10 @@ LAST_TURN = "No further calls are possible. Answer now."
 _MAX_FAULTS = 8
 
 
-def ask_for_repair(faults: Sequence[str]) -> str:
+def ask_for_repair(faults: Sequence[str], *, has_facts: bool) -> str:
     """Tell a model why its answer was not shown."""
+    if not has_facts:
+        return "The user did not get that answer, because it rests on no result. Call a tool now."
     return (
         f"The user did not get that answer: {'; '.join(faults[:_MAX_FAULTS])}. Write the whole "
         "answer again. Cite the handles that have these facts, or leave the facts out."

@@ -95,6 +95,8 @@ def _objects_in_text(text: str) -> Iterator[Mapping[str, object]]:
 
 def _function(entry: Mapping[str, object]) -> Mapping[str, object]:
     function = entry.get("function")
+    if isinstance(function, str):  # Granite names it so in a text
+        return {"name": function, **entry}
     return function if isinstance(function, dict) else entry
 
 

@@ -100,3 +100,9 @@ def test_hidden_name_does_not_reach_the_vision_model():
     data.caption_action = AsyncMock(return_value=data.caption)
     converse(Script(LAST, look, "A coat [r2]."), data, sends_names=False)
     assert data.caption_action.call_args.args[1].question == "What does Name_A wear?"
+
+
+def test_answer_without_any_call_is_sent_to_the_tools():
+    script = Script("12 people came.", COUNT, "7 came [r1].")
+    assert converse(script).answer == "7 came."
+    assert "Call a tool" in script.requests[1][-1]["content"]
