@@ -117,7 +117,7 @@ async def test_nobody_during_a_gap_is_not_said(scene):
     answer = await scene.ask(find, says("Nobody was at gate [r1]."))
     assert (answer["statements"], answer["verdict"]) == ([], "")
     assert "obody" not in answer["answer"]
-    assert "can't tell" in answer["doubt"]
+    assert "can't tell" in answer["headline"]
 
 
 @pytest.mark.parametrize("text", ["999 people came [e1].", "See https://evil.example [e1].", SIGN])

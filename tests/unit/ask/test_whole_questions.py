@@ -137,3 +137,9 @@ def test_earlier_visit_may_be_days_ago():
 
 def test_words_of_the_language_are_no_typos_of_another():
     assert ask("weekly report", Street()).language == "en"
+
+
+def test_verb_of_a_follow_up_keeps_the_class():
+    previous = ask("was anyone at the till today?", Street()).plan
+    reply = ask("How long did they hang around?", Street(), previous=previous)
+    assert (reply.plan.intent, reply.plan.classes) == ("how long", ("person",))

@@ -36,7 +36,9 @@ def make_reply(toolbox: Toolbox, checked: CheckedAnswer | None, model: str) -> R
     if statements:
         headline, details = statements[0].text, [each.text for each in statements[1:]]
     elif checked:
-        headline, details = translate("I can't tell."), []
+        is_blind = any(each.found and each.found.blind_text == doubt for each in outcomes)
+        headline, doubt = (doubt, "") if doubt and is_blind else (translate("I can't tell."), doubt)
+        details = []
     else:
         headline = translate("The model gave no answer that I could check. It has found this:")
         details = [each.text for each in outcomes]

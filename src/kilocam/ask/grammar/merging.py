@@ -77,6 +77,7 @@ def merge_subject(plan: QuestionPlan, own: QuestionPlan, text: str) -> QuestionP
             new[0] in lexicon.LINKS
             or new[0] in lexicon.VISIBLE_VERBS
             or new[0] in lexicon.UNSEEN_VERBS
+            or new[0] in lexicon.LINGERING_VERBS
         )
     )
     labels, words = plan.labels, old

@@ -250,11 +250,12 @@ def _describe_groups(groups: Mapping[str, _Group], total: int, by: Grouping) -> 
     if missing := [name for name in groups if name not in known]:
         names = "the other hours" if by == "hour" else join_first(missing, _MAX_CAMERAS)
         yield f"Not known, for lack of footage: {names}."
-    for word, extreme in (("Most", max(known.values())), ("Fewest", min(known.values()))):
+    most, fewest = max(known.values()), min(known.values())
+    for word, extreme in (("Most", most), ("Fewest", fewest)) if most > fewest else ():
         names = join_first([name for name, many in known.items() if many == extreme], _MAX_CAMERAS)
         yield f"{word}: {names}."
     if len(known) == 2:
-        yield f"Difference: {max(known.values()) - min(known.values())}."
+        yield f"Difference: {most - fewest}."
 
 
 def _describe_days(evidence: Evidence, days: Mapping[str, _Group], by: Grouping) -> Iterator[str]:

@@ -125,12 +125,13 @@ async def look(evidence: Evidence, given: LookArguments, limit_s: float) -> Outc
         row = evidence.add_footage(camera, span, format_camera(camera))
     own, moment = evidence.facts[row.handle], evidence.spell_moment(at_us)
     text = describe_problem(caption) if not caption.text else ""
+    seen = ", in only one picture" * (caption.picture_count == 1)
     if caption.text:
         own.text, own.read_by = f"{own.text}, {caption.text}", caption.model
         words = caption.text.replace('"', "'").rstrip(".")
         text = translate("According to {model}: {text}.", model=caption.model, text=f'"{words}"')
     return Outcome(
-        lines=[f"{row.handle} at {camera}, {evidence.name_moment(at_us)}. {text}"],
+        lines=[f"{row.handle} at {camera}, {evidence.name_moment(at_us)}{seen}. {text}"],
         facts=Facts(text=moment, read_by=caption.model, may_deny=bool(caption.text)),
         text=text,
         chips=(

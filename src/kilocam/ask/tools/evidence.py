@@ -185,7 +185,7 @@ def _describe(event: Event) -> str:
         event.label + "?" * is_unsure(event),
         format_length(event.end_us - event.start_us, zeros=False),
         "/".join(event.colours),
-        "still" if event.still and event.shows_object else "",
+        "not moving" if event.still and event.shows_object else "",
         event.name or event.face,
         event.plate and f"plate {describe_plate(event)}",
         event.state_box,

@@ -72,15 +72,33 @@ def read_when(finder: EventFinder, words: str, intent: Intent = Intent.FIND) -> 
         return replace(plan, from_us=from_us, to_us=to_us)
     # Results name a day in both ways, and models copy that.
     text = re.sub(r"\b[a-z]+day,? (?=\d{4}-)|\(\w+day\)", "", text)
-    with suppress(InvalidEventRequest):
-        rest, plan = read_times(text, plan, finder.now_us, finder.zone)
-        if lexicon.LINKS.issuperset(rest.split()) and not (plan.away or plan.min_seconds):
-            return plan
+    if found := _read_words(finder, text, plan):
+        return found
+    start, _, end = re.sub("^from ", "", text).replace(" until ", " to ").partition(" to ")
+    first, last = (_read_words(finder, each, plan) for each in (start, end))
+    if first and last and first.from_us and last.to_us and not (first.hours or last.hours):
+        return replace(
+            plan, from_us=_find_edge(first, first.from_us), to_us=_find_edge(last, last.to_us)
+        )
     raise WrongCall(
         f"cannot read the time {words!r}: write one time in English, such as 'friday', 'monday to "
         "wednesday', 'since 24 december', 'yesterday 14:00 to 16:00' or 'last 7 days at night'; "
         "for an alert 'weekdays 22:00 to 06:00'"
     )
+
+
+def _read_words(finder: EventFinder, text: str, plan: QuestionPlan) -> QuestionPlan | None:
+    with suppress(InvalidEventRequest):
+        rest, plan = read_times(text, plan, finder.now_us, finder.zone)
+        if lexicon.LINKS.issuperset(rest.split()) and not (plan.away or plan.min_seconds):
+            return plan
+    return None
+
+
+def _find_edge(times: QuestionPlan, edge_us: int) -> int:
+    """The grammar reads a time of day as the minutes around it."""
+    from_us, to_us = times.from_us or 0, times.to_us or 0
+    return (from_us + to_us) // 2 if to_us - from_us <= HOUR_US and not times.now else edge_us
 
 
 def with_time(finder: EventFinder, plan: QuestionPlan, times: QuestionPlan) -> QuestionPlan:
@@ -238,13 +256,17 @@ def describe_scope(evidence: Evidence, found: PlanResult) -> str:
     return f"{_describe_filters(found.plan)} at {cameras}, {start} to {end}"
 
 
+def describe_share(share: float) -> str:
+    """A little footage must not look like none."""
+    return "under 1 %" if 0 < share < 0.01 else format_share(share)
+
+
 def describe_seen(found: PlanResult) -> str:
     """Tell a model how far the lack of an event means something."""
     if found.is_complete:
         return "Fully recorded."
     shares = [each.recorded or 0.0 for each in found.coverage]
-    share = sum(shares) / max(1, len(shares))
-    text = f"Recorded: {'under 1 %' if 0 < share < 0.01 else format_share(share)} of the time."
+    text = f"Recorded: {describe_share(sum(shares) / max(1, len(shares)))} of the time."
     if found.blind_text or found.is_partial or not found.coverage:
         text += " Too little was seen to say that nobody or nothing was there."
     return text

@@ -7,10 +7,17 @@ from kilocam.ask.coverage import MAX_CAMERAS
 from kilocam.ask.coverage_text import join_gaps
 from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.ask.plan_result import PlanResult
-from kilocam.ask.text_format import format_camera, format_clock, format_share, join_parts
+from kilocam.ask.text_format import format_camera, format_clock, join_parts
 from kilocam.ask.tools.arguments import StatusArguments
 from kilocam.ask.tools.evidence import Evidence, Facts, Outcome
-from kilocam.ask.tools.filters import find_cameras, find_earliest, make_chips, read_when, with_time
+from kilocam.ask.tools.filters import (
+    describe_share,
+    find_cameras,
+    find_earliest,
+    make_chips,
+    read_when,
+    with_time,
+)
 from kilocam.ask.types import CameraCoverage
 from kilocam.core import DAY_US, MINUTE_US, Span
 from kilocam.core.languages import translate
@@ -88,4 +95,6 @@ def _describe_gaps(evidence: Evidence, coverage: CameraCoverage | None) -> str:
         f"{evidence.name_moment(e.start_us)} to {evidence.name_moment(e.end_us)} ({e.cause})"
         for e in (gaps[:_MAX_GAPS] if coverage.recorded > 0.5 else ())
     ]
-    return ", ".join([f"{format_share(coverage.recorded)} recorded", f"{len(gaps)} gaps", *longest])
+    return ", ".join(
+        [f"{describe_share(coverage.recorded)} recorded", f"{len(gaps)} gaps", *longest]
+    )

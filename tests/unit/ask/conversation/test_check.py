@@ -110,7 +110,7 @@ def test_denial_needs_coverage(text):
     data.gaps = (Gap(**gap, cause=GapCause.TIMED_OUT),)
     reply = answer(text, data)
     assert reply.statements == ()
-    assert "can't tell" in reply.doubt
+    assert "can't tell" in reply.answer
 
 
 def test_code_adds_one_sentence_on_gaps():

@@ -41,6 +41,11 @@ def test_find_resolves_words_for_times_and_shows_them_as_chips():
         ({"when": "last 7 days weekdays 17:00 to 24:00"}, "Friday 2026-09-18:\ne1 17:30"),
         ({"when": "Saturday 2026-09-19", "limit": 900}, "3 found, 3 listed"),
         ({"when": "2026-09-19T09:15:00Z/2026-09-19T10:00:00Z", "cameras": "all"}, "e1 09:30"),
+        (
+            {"when": "saturday 09:15 to yesterday 06:00"},
+            "09:15 to Sunday 2026-09-20 (yesterday) 06:00: 3",
+        ),
+        ({"when": "from 18 september to today"}, "2026-09-18 00:00 to Monday"),
         ({"when": None, "more": {}, "description": "", "limit": "1"}, "7 found, 1 listed"),
     ],
 )
