@@ -169,7 +169,10 @@ class Reply:
 
     def as_turn(self, question: str) -> Turn:
         """What a follow-up needs of it."""
-        ids = dict.fromkeys(UUID(each.event_id) for each in self.citations if each.event_id)
+        handles = {handle for each in self.statements for handle in each.handles}
+        named = [row for each in self.results for row in each.footage if row.handle in handles]
+        # The examples of a count are not what "he" means.
+        ids = dict.fromkeys(UUID(e.event_id) for e in named or self.citations if e.event_id)
         return Turn(
             question=question,
             answer=self.answer[:MAX_TURN_LENGTH],

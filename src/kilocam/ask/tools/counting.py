@@ -98,6 +98,14 @@ async def count(evidence: Evidence, given: CountArguments, limit_s: float) -> Ou
     rows = tuple(
         CountRow(label=e.label, count=e.count if e.is_known else None) for e in groups.values()
     )
+    examples = sorted(  # of the highest bar
+        events,
+        key=lambda e: (
+            -tally.by_camera[e.camera]
+            if by == "camera"
+            else -tally.by_part[bisect_right(starts, e.start_us)]
+        ),
+    )[:_EXAMPLES]
     present = () if any(each.count == 0 for each in rows) else tally.by_class
     facts = replace(matches, found=found).make_facts(
         evidence, " ".join([given.when, ",", *lines]), present
@@ -108,7 +116,7 @@ async def count(evidence: Evidence, given: CountArguments, limit_s: float) -> Ou
         facts=replace(facts, is_empty=not total),
         text=(not total and found.blind_text) or _describe_table(found, total, rows),
         chips=make_chips(finder, plan),
-        footage=tuple(evidence.add_event(each, matches.read_by) for each in events[:_EXAMPLES]),
+        footage=tuple(evidence.add_event(each, matches.read_by) for each in examples),
         grouped_by=by,
         counts=rows[-_MAX_GROUPS:] if by == "day" else rows[:_MAX_GROUPS],
         plan=replace(plan, per=by) if by in ("day", "camera") else plan,

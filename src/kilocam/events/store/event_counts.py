@@ -8,9 +8,7 @@ divides, are counted from their events.
 import asyncio
 from collections import defaultdict
 from collections.abc import AsyncIterator, Iterable, Sequence
-
-import numpy as np
-from numpy.typing import NDArray
+from typing import TYPE_CHECKING
 
 from kilocam.core.database import (
     ControlDatabase,
@@ -23,6 +21,10 @@ from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.search.ranking import filter_parameters
 from kilocam.events.types import EventFilter
+
+if TYPE_CHECKING:
+    import numpy as np
+    from numpy.typing import NDArray
 
 _SQL = load_event_queries("kilocam.events.store", "event_counts.sql")
 
@@ -46,6 +48,8 @@ async def load_event_counts(
     Of the people that a camera and Kilocam found, the greater number counts. The classes `without`
     are left out.
     """
+    import numpy as np  # control only sums up, and saves its memory
+
     cameras, labels, _, _ = filter_parameters(wanted)
     scope = tenant, without, cameras, labels, list(wanted.zones) or None
     part_count = len(bounds) - 1
@@ -67,8 +71,10 @@ async def load_event_counts(
     return await asyncio.to_thread(_add_up, rows, place_parts, part_count)
 
 
-def _add_up(rows: Iterable[Row], place_parts: NDArray[np.int64], part_count: int) -> PartCounts:
+def _add_up(rows: Iterable[Row], place_parts: "NDArray[np.int64]", part_count: int) -> PartCounts:
     """`place_parts` has the part of each place of the rows, or `part_count` to leave it out."""
+    import numpy as np
+
     groups: dict[tuple[str, str], list[Row]] = defaultdict(list)
     for row in rows:
         groups[row["camera"], row["class"]].append(row)
