@@ -151,11 +151,13 @@ async def _answer_events(finder: EventFinder, plan: QuestionPlan, pictures_s: fl
     is_general = plan.unusual or plan.away or not plan.labels
     if plan.intent is Intent.SUMMARY and is_general and is_countable(plan) and not plan.now:
         return await summarise(finder, plan)
-    needs_events = plan.present or plan.now or plan.newest or plan.is_uncertain or plan.has_words
-    is_sum = plan.intent is Intent.COUNT and is_countable(plan) and not needs_events
-    found = found_by_plan = await finder.find(plan, is_one_page=is_sum)
-    if is_sum and not found.has_all:
-        return await _answer_sum(finder, await finder.with_coverage(found))
+    found = await finder.find(plan, is_one_page=plan.intent is Intent.COUNT)
+    if plan.intent is Intent.COUNT and not found.has_all:
+        needs_events = plan.present or plan.now or plan.newest or plan.is_uncertain
+        if is_countable(plan) and not (needs_events or plan.has_words):
+            return await _answer_sum(finder, await finder.with_coverage(found))
+        found = await finder.find(plan)
+    found_by_plan = found
     check = ClassCheck(finder, pictures_s) if plan.intent is Intent.ANY else None
     if not found.events:
         found = await _find_in_texts(finder, found)
