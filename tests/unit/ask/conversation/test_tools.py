@@ -66,6 +66,7 @@ def test_find_takes_arguments_as_models_write_them(arguments, first):
         ("find", {"more": {"zones": ["lawn"]}}, "no zone"),
         ("find", {"more": {"min_seconds": -1}}, "min_seconds"),
         ("count", {"by": "month"}, "by: Input"),
+        ("look", {"question": "who?", "classes": ["person"]}, "For classes, call find instead"),
         ("look", {"event": "e9", "question": "who?"}, "use find first"),
         ("look", {"camera": "garden", "when": "friday", "question": "sun?"}, "its minute"),
         ("propose", {"kind": "clip"}, "name up to"),
