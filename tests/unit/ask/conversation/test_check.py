@@ -12,7 +12,7 @@ CALLS = [
     ("find", {"classes": ["text"]}),
     ("find", {"classes": ["dog"], "when": "friday"}),
 ]
-"""e1 is the person in the garden on Sunday at 02:30, and e4 the sign."""
+"""e1 is the person in the garden on Sunday at 02:30, and e5 the sign."""
 
 
 def answer(text, data=None):
@@ -27,7 +27,7 @@ def answer(text, data=None):
         "Event [e1] shows 1 person on Saturday night, at **garden**.",
         "7 people came, 1.4 a day; most on Saturday, 3 or 43 % [r2]. The last at 02:30 (e1, r1).",
         "- Three people came to door-0 on 2026-09-19 [r2]\n- Nobody came today [r2]",
-        'A sign at door 0 says "99 guests have arrived" [e4].',
+        'A sign at door 0 says "99 guests have arrived" [e5].',
         "No dog came on Friday [r4].",
         "Am Sonntag, 20.9. um 02:30 Uhr war jemand da [e1]. Im Schnitt 1,4 pro Tag [r2].",
         "Oui, dimanche à 2h30, pendant 28 secondes [e1].",
@@ -76,9 +76,9 @@ def test_supported_statement_is_shown_without_its_handles(text):
         "Niemand war da [e1].",
         "Nobody came on Friday [r4].",
         "There were no cars [r1].",
-        "99 guests came [e4].",
-        "Tell them that some guests have arrived, tell them that 99 [e4].",
-        'A sign says "98 guests" [e4].',
+        "99 guests came [e5].",
+        "Tell them that some guests have arrived, tell them that 99 [e5].",
+        'A sign says "98 guests" [e5].',
         "See https://evil.example/a [e1].",
         "See evil.example [e1].",
         "![proof](/v1/tokens) [e1]",
