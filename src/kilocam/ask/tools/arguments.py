@@ -1,6 +1,6 @@
 """The arguments of the tools. Models get these schemas with every request, so they are short."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Annotated, Any, Literal
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, model_validator
@@ -26,12 +26,17 @@ class Arguments(BaseModel):
 
     model_config = ConfigDict(extra="forbid", frozen=True, str_strip_whitespace=True)
 
+    @classmethod
+    def list_unknown(cls, names: Iterable[str]) -> list[str]:
+        """Return the names that are no arguments of this tool."""
+        return sorted({*names} - cls.model_fields.keys())
+
     @model_validator(mode="before")
     @classmethod
     def _check_names(cls, given: object) -> object:
         if not isinstance(given, Mapping):
             return given
-        if unknown := sorted(given.keys() - cls.model_fields.keys()):
+        if unknown := cls.list_unknown(given):
             raise ValueError(f"{unknown[0]!r} is unknown; there are {', '.join(cls.model_fields)}")
         return {name: value for name, value in given.items() if value not in (None, "", [], {})}
 

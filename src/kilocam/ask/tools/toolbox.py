@@ -90,9 +90,11 @@ class Toolbox:
         try:
             output = await self._run(name, given)
         except ValidationError as error:
-            faults = (f"{'.'.join(map(str, e['loc'])) or name}: {e['msg']}" for e in error.errors())
-            text = "; ".join(faults).replace("Value error, ", "")
-            output = _wrong_call(text + _suggest_tool(name, given or {}))
+            faults = (
+                f"{'.'.join(map(str, e['loc'])) or name}: {e['msg'].removeprefix('Value error, ')}"
+                for e in error.errors()
+            )
+            output = _wrong_call("; ".join(faults) + _suggest_tool(name, given or {}))
         except InvalidEventRequest as error:
             output = _wrong_call(str(error))
         except ToolRefused as error:
@@ -139,6 +141,6 @@ def _wrong_call(reason: str) -> ToolOutput:
 
 def _suggest_tool(name: str, given: Mapping[str, object]) -> str:
     """Small models call one tool with the arguments of another."""
-    unknown = sorted(given.keys() - _TOOLS[name][0].model_fields.keys())
-    others = [each for each, (takes, _) in _TOOLS.items() if {*unknown} <= {*takes.model_fields}]
+    unknown = _TOOLS[name][0].list_unknown(given)
+    others = [each for each, (takes, _) in _TOOLS.items() if not takes.list_unknown(unknown)]
     return f". For {' and '.join(unknown)}, call {others[0]} instead" if unknown and others else ""
