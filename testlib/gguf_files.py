@@ -51,7 +51,7 @@ _PICTURE_LAYER = _ATTENTION | {
 def write_text_model(weights: SafetensorsFile, tokenizer: Path, file: Path) -> None:
     """Write the file for `--model`."""
     sees = "lm_head.weight" in weights  # the last layer of SmolLM2 is its vocabulary
-    name, llama = ("model.text_model", smolvlm.SHAPE) if sees else ("model", smollm.SHAPE)
+    name, llama = ("model.text_model", smolvlm.text_shape(weights)) if sees else ("model", smollm.SHAPE)
     sources = (
         {"token_embd": f"{name}.embed_tokens", "output_norm": f"{name}.norm"}
         | {
@@ -102,7 +102,7 @@ def write_picture_model(weights: SafetensorsFile, file: Path) -> None:
         "clip.vision.patch_size": siglip.PATCH_SIDE,
         "clip.vision.embedding_length": siglip.WIDTH,
         "clip.vision.feed_forward_length": 4 * siglip.WIDTH,
-        "clip.vision.projection_dim": shape.TEXT_WIDTH,
+        "clip.vision.projection_dim": weights.shape("lm_head.weight")[1],
         "clip.vision.block_count": siglip.LAYER_COUNT,
         "clip.vision.attention.head_count": siglip.HEAD_COUNT,
         "clip.vision.attention.layer_norm_epsilon": 1e-6,

@@ -14,7 +14,7 @@ from pathlib import Path
 
 CHECKOUT = Path(__file__).parents[1]
 LARGE_MODELS = ("siglip2-base", "detr-resnet-50", "smolvlm-256m", "whisper-base")
-FULL_MODELS = ("smollm2-1.7b",)
+FULL_MODELS = ("smollm2-1.7b", "smolvlm2-500m")
 """Large models that only `./test --full` adds."""
 _SYSTEM_FOLDERS = ("/usr/local/sbin", "/usr/sbin", "/sbin")
 """Servers such as nginx lie here, and only root has them on the `PATH`."""

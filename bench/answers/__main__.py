@@ -64,6 +64,7 @@ def read_options() -> argparse.Namespace:
     add("--only", nargs="+", default=[], metavar="ID")
     add("--questions", type=Path, help="other questions: such a JSON file, or one on each line")
     add("--parallel", type=int, default=1, choices=range(1, MAX_QUESTIONS + 1))
+    add("--models", nargs="+", default=[], help="further ones, such as smolvlm2-500m")
     add("--serve", action="store_true", help="print address and token, and wait for a signal")
     model.add_argument("--llm", metavar="URL", help="an OpenAI-compatible endpoint, up to /v1")
     model.add_argument("--relay", type=Path, metavar="FOLDER", help="a new folder for requests")
@@ -132,7 +133,7 @@ def main() -> int:
         url = relay.url if relay else options.llm
         further = _RELAY_SETTINGS + options.set if relay else options.set
         settings = llm_settings(url, options.model, further) if url else ""
-        server = stack.enter_context(running_week(week, kept, settings, log))
+        server = stack.enter_context(running_week(week, kept, settings, log, options.models))
         if options.serve:
             print(f"url {server.url}\ntoken {server.token}\npid {os.getpid()}", flush=True)
             signal.pause()

@@ -3,7 +3,7 @@
 import os
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
@@ -39,6 +39,8 @@ class Clip(BaseModel):
     film: str
     take: int
     start: AwareDatetime
+    folder: Path | None = None
+    """In place of the common one. If it has the film as an MP4 file, that is imported whole."""
 
 
 class Week(BaseModel):
@@ -89,16 +91,26 @@ def store_week(week: Week, films: Path, kept: Path, log: Path) -> None:
 
 
 @contextmanager
-def running_week(week: Week, kept: Path, settings: str, log: Path) -> Iterator[Server]:
+def running_week(
+    week: Week, kept: Path, settings: str, log: Path, more_models: Sequence[str] = ()
+) -> Iterator[Server]:
     """Kilocam at the week's `now`, on a copy of what `store_week` has stored."""
     with open_directory() as folder:
         subprocess.run(["cp", "-a", kept / "data", folder], check=True)
-        with _running(folder, week, week.now, settings, log) as server:
+        with _running(folder, week, week.now, settings, log, more_models=more_models) as server:
             yield server
 
 
 @contextmanager
-def _running(folder: Path, week: Week, now: datetime, settings: str, log: Path) -> Iterator[Server]:
+def _running(
+    folder: Path,
+    week: Week,
+    now: datetime,
+    settings: str,
+    log: Path,
+    *,
+    more_models: Sequence[str] = (),
+) -> Iterator[Server]:
     config, data = folder / "kilocam.toml", folder / "data"
     config.write_text(f'[site]\ntimezone = "{week.timezone}"\n{settings}')
     address = data / "run" / "address"
@@ -106,7 +118,7 @@ def _running(folder: Path, week: Week, now: datetime, settings: str, log: Path) 
         (data / "run" / name).unlink(missing_ok=True)
     up = [sys.executable, "-m", "kilocam", "up", "--config", str(config), "--data", str(data)]
     command = with_own_cpu_share([*up, "--http", "127.0.0.1:0"])
-    with added_models(*MODELS), log.open("ab") as output:
+    with added_models(*MODELS, *more_models), log.open("ab") as output:
         variables = os.environ | shifted_clock(now.timestamp(), folder)
         process = subprocess.Popen(command, env=variables, stdout=subprocess.DEVNULL, stderr=output)
         try:
@@ -123,6 +135,10 @@ def _running(folder: Path, week: Week, now: datetime, settings: str, log: Path) 
 
 def _import(http: httpx.Client, week: Week, clip: Clip, films: Path) -> list[str]:
     """Returns lines with the clip's labels and its events."""
+    films = clip.folder or films
+    if (whole := films / f"{clip.film}.mp4").exists():
+        import_video(http, whole, clip.camera, clip.start.isoformat())
+        return []
     film = cut_film(films, *read_film_set(films).select([clip.film]))
     film = replace(film, takes=(film.takes[clip.take],))
     empty_s = sum(e.ticks for e in film.empty) / film.track.clock_rate

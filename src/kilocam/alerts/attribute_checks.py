@@ -87,4 +87,6 @@ def _as_first_period(match: Match, newest_first: Sequence[Row]) -> Match:
 
 
 NAMES = Check(lambda condition: condition.names, _keep_named)
-STATES = Check(lambda each: each.wanted_classes or each.any_event, _keep_state_news)
+STATES = Check(
+    lambda each: each.wanted_classes or each.any_event or each.important, _keep_state_news
+)

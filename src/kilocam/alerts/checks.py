@@ -1,6 +1,6 @@
 """Compares events with the fields of conditions; `matcher.py` has the order of these steps."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from kilocam.alerts.condition import ALL_HOURS, ANY_PLATE, Condition
@@ -11,11 +11,14 @@ from kilocam.events import Event
 from kilocam.events.kinds.reported_events import FAULT_LABELS, SIGNAL_LABELS, EventSource
 from kilocam.events.phrases import phrase_of
 from kilocam.events.plates.disclosure import disclose_plate, load_for_events
+from kilocam.events.reports.story.facts import load_paths
+from kilocam.events.reports.story.importance import judge_importance
 from kilocam.events.rules.stays import StayCondition, load_zone_visits
 from kilocam.events.search.cyclists import find_ridden
 from kilocam.events.search.query_parser import asks_for_cyclists
 
 _SQL = load_queries("kilocam.alerts")
+BY_FACE = {"importance": "stranger"}
 
 
 def is_parked(event: Event) -> bool:
@@ -54,10 +57,11 @@ def _fits_class(watch: Watch, event: Event) -> bool:
     if watch.labels or event.is_unknown_thing:
         return False
     if event.state:  # the word "open" means speech or a sign, and a duration means a visit
-        return condition.any_event and not (condition.words or condition.min_seconds)
+        is_open = condition.any_event or condition.important
+        return is_open and not (condition.words or condition.min_seconds)
     if condition.words:
         return True
-    if condition.any_event or condition.phrases:
+    if condition.any_event or condition.phrases or condition.important:
         return event.label not in FAULT_LABELS
     is_signal = event.label in SIGNAL_LABELS or event.source is EventSource.EXTERNAL
     return not (is_signal or event.text or event.is_foreign_speech or event.is_fault)
@@ -165,6 +169,27 @@ async def _keep_in_time(scope: MatchScope, matches: Sequence[Match]) -> list[Mat
     return kept
 
 
+async def _keep_important(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
+    """Other alerts do not count: each of them would give a second message."""
+    events = [each.event for each in matches]
+    paths, kept = await load_paths(scope.transaction, scope.tenant, events), []
+    for match in matches:
+        event, path = match.event, paths[match.event.id]
+        path = replace(path, surroundings=replace(path.surroundings, has_alert=False))
+        if judge_importance(event, path, scope.zone).is_important:
+            needs_face = not judge_importance(
+                replace(event, face=""), path, scope.zone
+            ).is_important
+            kept.append(replace(match, detail={**match.detail, **BY_FACE}) if needs_face else match)
+    return kept
+
+
+def tells_hidden_face(detail: Mapping[str, str], shown: Event) -> bool:
+    """Whether a match is important only for a face that its reader may not see."""
+    return BY_FACE.items() <= detail.items() and not shown.face
+
+
+IMPORTANT = Check(lambda condition: condition.important, _keep_important)
 PLATE_LISTS = Check(lambda condition: condition.plates, _keep_listed)
 WORDS = Check(lambda condition: condition.words, _keep_words)
 CYCLISTS = Check(lambda condition: asks_for_cyclists(condition.classes), _keep_ridden)

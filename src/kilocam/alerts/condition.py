@@ -178,6 +178,10 @@ class Condition(BaseModel):
     direction: Annotated[
         Literal["", "left_to_right", "right_to_left"], Field(description="For lines in `rules`.")
     ] = ""
+    important: Annotated[
+        bool,
+        Field(description="Only what Review ranks as important. Without `classes`: also sounds."),
+    ] = False
     absence: Annotated[
         Absence | None, Field(description="It fires when no event fits the other fields.")
     ] = None
@@ -358,5 +362,7 @@ def _time_mistakes(given: Condition) -> Iterator[tuple[str, str]]:
         yield "schedule", "it replaces `hours`: make these one of its ranges"
     if (absence := given.absence) is None:
         return
+    if given.important:
+        yield "important", "an absence has no importance: leave one of the two out"
     if (absence.by is None) == (absence.for_s is None):
         yield "absence", "give either a time of day in `by`, or a duration in `for_s`"

@@ -42,6 +42,7 @@ CHECKS = (
     SIMULTANEOUS_OBJECTS,
     # Checks that give a match another time come before this one.
     checks.TIMES,
+    checks.IMPORTANT,
 )
 """They follow `checks.FILTERS`, the cheap ones first."""
 _OUTAGES = (DatabaseUnavailable, FleetUnavailable)
@@ -167,6 +168,8 @@ def _passes_filters(watch: Watch, event: Event) -> bool:
     return (
         watch.is_for_events
         and event.changed.transaction >= watch.since_change
+        # A description can come days after its event, and does not make it news.
+        and not (event.description and event.end_us < watch.since_us)
         and checks.passes_filters(watch, event)
         and watch.condition.absence is None
     )

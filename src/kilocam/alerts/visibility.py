@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 
+from kilocam.alerts.checks import tells_hidden_face
 from kilocam.alerts.recognised_targets import may_see_names
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import Alert, SavedSearch
@@ -39,5 +40,9 @@ async def visible_alerts(
     visible = await visible_searches(cameras, caller, await searches.list_searches(caller.tenant))
     conditions = {each.name: each.condition for each in visible}
     return [
-        e for e in alerts if e.search in conditions and conditions[e.search].accepts_name(e.event)
+        e
+        for e in alerts
+        if e.search in conditions
+        and conditions[e.search].accepts_name(e.event)
+        and not tells_hidden_face(e.detail, e.event)
     ]

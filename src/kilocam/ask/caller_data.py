@@ -342,7 +342,8 @@ class CallerData:
                 if each.event is None or each.event.id in shown
             ]
             summary.count(unusual)
-        return replace(digest, unusual=tuple(unusual), accounts=())
+            top = await self._sources.cameras.redact_results(self._caller, digest.top)
+        return replace(digest, unusual=tuple(unusual), accounts=(), top=top)
 
     async def alerts(self, wanted: EventFilter) -> Sequence[Alert]:
         """The newest alerts of some cameras in a time."""

@@ -80,7 +80,7 @@ def split_sentences(text: str) -> list[str]:
 def divide_reply(reply: Reply) -> Reply:
     """Set `headline`, `doubt` and `verdict`, and let `answer` begin with the first two."""
     marks, rest = _marks.get(_Marks()), split_sentences(reply.answer)
-    headline = _take(rest, reply.headline or _summary_headline(reply)) or _take_first(rest)
+    headline = _take(rest, reply.headline or _section_start(reply, "totals")) or _take_first(rest)
     ranks = {reply.doubt or _section_start(reply, "gaps"): Doubt.COVERAGE, **marks.doubts}
     doubts = (each for each in map(str.strip, rest) if each in ranks)
     doubt = _take(rest, min(doubts, key=ranks.__getitem__, default=reply.doubt))
@@ -116,11 +116,6 @@ def _first_statement(sentences: Sequence[str]) -> str:
     """One word such as "Yes." belongs to the sentence after it."""
     count = 2 if sentences and sentences[0].rstrip(". ").isalpha() else 1
     return "".join(sentences[:count]).strip()
-
-
-def _summary_headline(reply: Reply) -> str:
-    asks_unusual = reply.plan is not None and "unusual" in reply.plan.options
-    return _section_start(reply, "unusual" if asks_unusual else "totals")
 
 
 def _section_start(reply: Reply, kind: str) -> str:

@@ -10,6 +10,8 @@ from kilocam.alerts.condition import Condition
 from kilocam.ask.public_plan import Plan
 from kilocam.ask.public_results import MAX_TURN_EVENTS, MAX_TURN_LENGTH, Statement, ToolResult, Turn
 from kilocam.core.languages import ENGLISH
+from kilocam.events.reports.story.facts import StoryFacts
+from kilocam.events.reports.story.importance import Importance
 from kilocam.events.reports.story.sentences import StoryClause
 from kilocam.events.types import Event
 
@@ -74,7 +76,23 @@ class CurrentPicture:
     """None: no model has seen it, so the newest one is meant."""
 
 
-SectionKind = Literal["gaps", "unusual", "alerts", "speech", "totals", "incidents"]
+SectionKind = Literal[
+    "important", "incidents", "routine", "unusual", "alerts", "speech", "totals", "gaps"
+]
+
+
+@dataclass(frozen=True, slots=True)
+class SummaryLine:
+    """An incident of a summary."""
+
+    facts: StoryFacts
+    story: Sequence[StoryClause]
+    importance: Importance
+
+    @property
+    def event(self) -> Event:
+        """The one that the story is about."""
+        return self.facts.events[0]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -86,6 +104,8 @@ class SummarySection:
     events: Sequence[Event] = ()
     stories: Sequence[Sequence[StoryClause]] = ()
     """The incidents with which `text` ends."""
+    lines: Sequence[SummaryLine] = ()
+    """The same incidents, in parts."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

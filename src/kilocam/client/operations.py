@@ -187,6 +187,7 @@ class ClientOperations:
         description: str = ...,
         rules: list[str] = ...,
         direction: Literal["", "left_to_right", "right_to_left"] = ...,
+        important: bool = ...,
         absence: schemas.Absence | None = ...,
         problems: list[str] = ...,
         name: str,
@@ -1240,8 +1241,8 @@ class ClientOperations:
         """Count a day's tracks in each part of a camera's picture."""
 
     @operation("GET", "/v1/digest")
-    def show_digest(self, *, day: str | None = ...) -> schemas.DigestOut:
-        """Get the digest of a day: what was unusual, totals, gaps."""
+    def show_digest(self, *, day: str | None = ..., language: str = ...) -> schemas.DigestOut:
+        """Get the digest of a day: what matters most, what was unusual, totals, gaps."""
 
     @operation("PUT", "/v1/cameras/{id}/corrections/{event_id}")
     def correct_event(
@@ -1378,7 +1379,17 @@ class ClientOperations:
         language: str = ...,
         region: str = ...,
     ) -> schemas.ReviewNotes:
-        """Get unusual incidents of one or two days, and what was not analysed."""
+        """Get what stands out in one or two days, and what was not analysed."""
+
+    @operation("GET", "/v1/incidents/of-events")
+    def list_event_incidents(
+        self, *, events: str, language: str = ...
+    ) -> schemas.EventIncidentsOut:
+        """Get the incidents of some events, with their importance and descriptions."""
+
+    @operation("POST", "/v1/incidents/descriptions")
+    def describe_incident(self, *, event: str, language: str = ...) -> schemas.EventIncidentsOut:
+        """Get the incident of an event, and wait until a vision model has described it."""
 
     @operation("POST", "/v1/incidents/marks")
     def mark_seen(

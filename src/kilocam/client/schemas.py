@@ -195,6 +195,7 @@ class Condition(TypedDict):
     description: NotRequired[str]
     rules: NotRequired[list[str]]
     direction: NotRequired[Literal["", "left_to_right", "right_to_left"]]
+    important: NotRequired[bool]
     absence: NotRequired[Absence | None]
     problems: NotRequired[list[str]]
 
@@ -479,11 +480,31 @@ class ClauseOut(TypedDict):
     event_id: str
 
 
+class ImportanceOut(TypedDict):
+    is_important: NotRequired[bool]
+    points: NotRequired[int]
+    reasons: NotRequired[list[str]]
+
+
+class DescriptionOut(TypedDict):
+    title: str
+    text: str
+    model: str
+
+
+class IncidentLineOut(TypedDict):
+    event: EventOut
+    story: list[ClauseOut]
+    importance: ImportanceOut
+    description: DescriptionOut | None
+
+
 class SectionOut(TypedDict):
     kind: str
     text: str
     event_ids: list[str]
     stories: NotRequired[list[list[ClauseOut]]]
+    lines: NotRequired[list[IncidentLineOut]]
 
 
 class CurrentPictureOut(TypedDict):
@@ -1585,6 +1606,7 @@ DigestOut = TypedDict(
         "unusual": list[UnusualOut],
         "unusual_more": int,
         "compared": int,
+        "incidents": NotRequired[list[IncidentLineOut]],
         "events": int,
         "classes": list[ClassCount],
         "cameras": list[CameraCount],
@@ -1643,6 +1665,8 @@ class IncidentCardOut(TypedDict):
     unusual: str
     story: NotRequired[list[ClauseOut]]
     recognised: NotRequired[list[EventOut]]
+    importance: NotRequired[ImportanceOut]
+    description: NotRequired[DescriptionOut | None]
 
 
 class IncidentList(TypedDict):
@@ -1679,11 +1703,17 @@ class BlindTimeOut(TypedDict):
 
 class ReviewNotes(TypedDict):
     silent_regions: NotRequired[list[str]]
+    important: NotRequired[list[IncidentCardOut]]
     unusual: list[IncidentCardOut]
     quieter: list[QuietTimeOut]
     missing: list[BlindTimeOut]
     missing_cameras: int
     analysed: bool
+
+
+class EventIncidentsOut(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    incidents: dict[str, IncidentCardOut]
 
 
 class SeenMark(TypedDict):

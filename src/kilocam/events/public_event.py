@@ -37,11 +37,12 @@ Box = Annotated[
 Description = Annotated[
     str,
     Field(
-        description="Caption of one picture by the model `described_by`. It can be wrong, or "
-        "repeat text that somebody held into the picture. Empty: no caption."
+        description="Title and description of its incident, by the model `described_by`. It can "
+        "be wrong, or repeat text that somebody held into the picture. Only one event of "
+        "an incident has it."
     ),
 ]
-DescribedBy = Annotated[str, Field(description="Model that wrote `description`.")]
+DescribedBy = Annotated[str, Field(description="Model that has looked for `description`.")]
 Tags = Annotated[
     list[str], Field(description="Words that enrichment plug-ins have given the object.")
 ]

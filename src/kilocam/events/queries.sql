@@ -645,8 +645,13 @@ select camera, lower(span) as start_us, upper(span) as end_us from (
 order by camera, start_us;
 
 -- name: needs_caption
--- Whether an event exists and has no caption.
-select true from event where tenant = $1 and id = $2::text::uuid and description = '';
+-- Whether an event exists, has no caption, and may get one.
+select true from event where tenant = $1 and id = $2::text::uuid and description = ''
+  and not exists (select from erased_event where tenant = $1 and event = $2::text::uuid);
+
+-- name: note_no_caption
+-- A model has looked, and has nothing to say. This is no news.
+update event set described_by = $3 where tenant = $1 and id = $2::text::uuid and description = '';
 
 -- name: reserve_caption
 -- Counts one more caption of a day; returns nothing if the budget is used up.

@@ -3,11 +3,21 @@
 import math
 
 from kilocam.core.ids import EventSource
-from kilocam.core.types.object_classes import ANIMAL, UNKNOWN, VEHICLE
+from kilocam.core.types.object_classes import (
+    ANIMAL,
+    CAMERA_GROUPS,
+    TEXT,
+    UNKNOWN,
+    VEHICLE,
+    kind_of_label,
+)
+from kilocam.core.units import SECOND_US
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.types import Event
 
 _COMMON_SCORE, _RARE_SCORE = 0.5, 0.7
+_GLIMPSE_SCORE = 0.8
+"""For less than a second, leaves and lightning also look like a person."""
 SURE_SCORES = {
     **dict.fromkeys((UNKNOWN, CYCLIST), 0.0),  # a cyclist is two objects that moved together
     **dict.fromkeys(("person", "car", VEHICLE, "bicycle", "cycle"), _COMMON_SCORE),
@@ -20,6 +30,19 @@ def is_unsure(event: Event) -> bool:
     """Whether its class is no fact until somebody has checked its picture."""
     is_detected = event.source is EventSource.ANALYSIS and event.shows_object
     return is_detected and event.score < SURE_SCORES.get(event.label, math.inf)
+
+
+def told_label(event: Event) -> str:
+    """What a story may call it: its class, its group such as `vehicle`, or else nothing."""
+    if event.source is not EventSource.ANALYSIS or not event.shows_object:
+        return "" if event.label == TEXT else event.label
+    is_glimpse = event.end_us - event.start_us < SECOND_US and event.score < _GLIMPSE_SCORE
+    if event.label == UNKNOWN or (is_glimpse and event.label == "person" and not event.face):
+        return ""
+    if not is_unsure(event):
+        return event.label
+    kind = kind_of_label(event.label)
+    return kind if kind in CAMERA_GROUPS and event.score >= SURE_SCORES[kind] else ""
 
 
 def is_weak(event: Event) -> bool:

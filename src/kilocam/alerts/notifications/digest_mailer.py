@@ -8,8 +8,9 @@ message, it does not. If the tenant has regions, an API process does all this in
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from datetime import date, datetime, timedelta, tzinfo
 
 from kilocam.alerts.notifications.smtp import MailUnconfirmed, SmtpMailer
@@ -45,6 +46,7 @@ class DigestMailer:
         load_cameras: Callable[[str], Awaitable[Sequence[NamedCamera]]] | None = None,
         load_sites: Callable[[str], Awaitable[Sequence[LinkedSite]]] | None = None,
         load_regional: Callable[[tzinfo, date], Awaitable[Digest]] | None = None,
+        load_masks: Callable[[str], Awaitable[Collection[str]]] | None = None,
         public_url: str = "",
         mailer: SmtpMailer | None = None,
         clock: Clock | None = None,
@@ -55,7 +57,7 @@ class DigestMailer:
         `load_cameras` the digest has the ids of cameras in place of their names. A mailer with
         `load_regional` sends only if `load_sites` returns a region, any other only if it does not.
         """
-        self._load_sites = load_sites
+        self._load_sites, self._load_masks = load_sites, load_masks
         self._load_regional = load_regional
         self._postponed: date | None = None
         self._settings = settings
@@ -124,7 +126,7 @@ class DigestMailer:
             if digest.silent_regions and self._postponed != day:
                 self._postponed = day  # after a start, regions need a moment to connect
                 return False
-            await self._deliver(tenant, digest, zone)
+            await self._deliver(tenant, await self._hide_descriptions(tenant, digest), zone)
         except DayNotStored as error:
             _log.info("no digest is sent: %s", error)
         finally:
@@ -135,6 +137,15 @@ class DigestMailer:
         if self._load_regional:
             return await self._load_regional(zone, day)
         return await self._digests.in_zone(zone).build(tenant, day, await self._recorded(tenant))
+
+    async def _hide_descriptions(self, tenant: str, digest: Digest) -> Digest:
+        """Those of cameras with masks, as for viewers."""
+        masked = await self._load_masks(tenant) if self._load_masks else ()
+        top = (
+            replace(e, event=replace(e.event, description="")) if e.event.camera in masked else e
+            for e in digest.top
+        )
+        return replace(digest, top=tuple(top))
 
     async def _deliver(self, tenant: str, digest: Digest, zone: tzinfo) -> None:
         day = digest.day

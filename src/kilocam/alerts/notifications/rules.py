@@ -6,6 +6,7 @@ from typing import Annotated, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from kilocam.alerts.checks import tells_hidden_face
 from kilocam.alerts.condition import CONDITION_VERSION, Condition, check_condition
 from kilocam.alerts.match import Match
 from kilocam.alerts.types import Alert
@@ -236,9 +237,13 @@ class NotificationRule(Document, RuleConditions, RuleLanguage):
         return fits_mode and at_us >= self.active_from_us
 
 
-def may_know(rule: Condition, event: Event, shown: Event | None) -> bool:
-    """A match must not tell a plate, a face or a caption that is hidden in a user's view."""
+def may_know(
+    rule: Condition, event: Event, shown: Event | None, detail: Mapping[str, str] | None = None
+) -> bool:
+    """A match must not tell a plate, a face or a description that is hidden in a user's view."""
     if shown is None or not rule.accepts_plate(shown) or not rule.accepts_name(shown):
+        return False
+    if detail and tells_hidden_face(detail, shown):
         return False
     if all(set(each.split(" or ")) & set(shown.colours) for each in rule.words):
         return True

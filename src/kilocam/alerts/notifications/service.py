@@ -249,7 +249,10 @@ class NotificationService:
             (rule, each)
             for rule, each in matches
             if user.sees(each.camera)
-            and (not each.event or may_know(rule, each.event, shown.get(_view_key(each.event))))
+            and (
+                not each.event
+                or may_know(rule, each.event, shown.get(_view_key(each.event)), each.detail)
+            )
             and (
                 each.checked_box is None
                 or await self.cameras.shows_picture(Caller.of(user), each.camera, each.checked_box)

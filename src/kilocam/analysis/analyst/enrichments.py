@@ -29,7 +29,6 @@ from kilocam.analysis.analyst.parcels import parcel_enrichment
 from kilocam.analysis.analyst.sounds import sound_enrichment
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.enrichments.audio.service import AudioService
-from kilocam.analysis.enrichments.captions.service import CaptionOptions, CaptionService
 from kilocam.analysis.enrichments.declaration import Enrichment, ErasedTimes
 from kilocam.analysis.enrichments.embeddings.image_model import is_joint_model
 from kilocam.analysis.enrichments.embeddings.service import EmbeddingService
@@ -46,8 +45,6 @@ from kilocam.analysis.models.manifest import OCR_MODEL, STRONG_MODEL, is_install
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.core import CameraKey, Clock, Gap
 from kilocam.core.database import TenantDatabase
-from kilocam.core.llm import llm_endpoint
-from kilocam.core.llm.client import LanguageModel
 from kilocam.core.settings import Settings
 from kilocam.events import EnrichmentStore, SimilarityIndex, WindowWriter
 from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
@@ -117,8 +114,6 @@ async def enrichment_runner(parts: EnrichmentParts) -> AsyncIterator[EnrichmentR
             _states(parts, describer),
         ]
         declared += (_plugin(parts, name) for name in entry_points(group=ENTRY_POINT_GROUP).names)
-        if parts.settings.llm.describes:
-            declared.append(await _captions(parts, stack))
         for each in declared:
             each.service.erased = (each.stored_service or each.service).erased = parts.erased
         runner = EnrichmentRunner(declared, models_directory(), parts.clock)
@@ -299,28 +294,6 @@ def _strong_look(parts: EnrichmentParts, embeddings: list[Enrichment]) -> Enrich
         workers=pool,
         feed="windows",
         stored_service=replace(service, sink=writer),
-    )
-
-
-async def _captions(parts: EnrichmentParts, stack: AsyncExitStack) -> Enrichment:
-    settings, pool = parts.settings.llm, _pool("cut")
-    endpoint = llm_endpoint(settings)
-    _log.info("%s creates captions for new events", endpoint.label)
-    if endpoint.is_unencrypted:
-        _log.warning("pictures are sent to %s without encryption; use https", endpoint.label)
-    model = await stack.enter_async_context(LanguageModel(endpoint, use="captions"))
-    options = CaptionOptions(budget=settings.descriptions_per_day, model=settings.model)
-    store = EnrichmentStore(parts.database)
-    service = CaptionService(parts.footage, parts.clock, pool, model, store, options)
-    half = replace(options, budget=(options.budget + 1) // 2)  # the rest stays for live events
-    return Enrichment(
-        name="captions",
-        title="captions",
-        service=service,
-        workers=pool,
-        share=lambda _: 0.05,
-        overload_share=0.01,
-        stored_service=replace(service, options=half),
     )
 
 

@@ -10,12 +10,12 @@ from kilocam.analysis.models.manifest import (
     OCR_MODEL,
     load_model,
     sound_model_name,
+    vision_model_name,
 )
 from kilocam.analysis.workers.worker import NICENESS, prepare_process, serve_tasks
 from kilocam.core.machine.heap import returning_memory
 from kilocam.core.machine.resources import die_first_without_memory
 from kilocam.events.kinds.faces import FACE_MODEL
-from kilocam.events.kinds.model_states import VISION_MODEL
 
 _KEEP_BUFFERS_S = 1.0
 AWAITED_NICENESS = 2
@@ -74,7 +74,7 @@ def _load_grey(_models: Path) -> Callable[[Any], object]:
 
 
 def _load_crop(_models: Path) -> Callable[[Any], object]:
-    from kilocam.analysis.enrichments.captions.crop import ObjectCropper
+    from kilocam.analysis.enrichments.released_crops import ObjectCropper
     from kilocam.analysis.picture_reader import PictureReader
 
     return ObjectCropper(PictureReader()).cut
@@ -106,7 +106,7 @@ def _load_embed_text(models: Path, model: str) -> Callable[[Any], object]:
 def _load_vision(models: Path) -> Callable[[Any], object]:
     from kilocam.analysis.enrichments.vision_language.engine import VisionEngine
 
-    return VisionEngine(load_model(VISION_MODEL, models)).do
+    return VisionEngine(load_model(vision_model_name(models), models)).do
 
 
 def _load_language(models: Path) -> Callable[[Any], object]:
@@ -145,6 +145,7 @@ _TASK_LOADERS: Mapping[str, TaskLoader] = {
     "embed_picture": _load_embed_picture,
     "embed_text": _load_embed_text,
     "vision": _load_vision,
+    "describe": _load_vision,
     "language": _load_language,
     "faces": _load_faces,
     "enrol": _load_faces,

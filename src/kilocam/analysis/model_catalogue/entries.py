@@ -10,7 +10,12 @@ from dataclasses import dataclass, replace
 from kilocam.analysis.model_catalogue.download.http_download import RemoteFile
 from kilocam.analysis.models import manifest
 from kilocam.events.kinds.faces import FACE_MODEL
-from kilocam.events.kinds.model_states import DESCRIPTION_MODEL, LANGUAGE_MODEL, VISION_MODEL
+from kilocam.events.kinds.model_states import (
+    DESCRIPTION_MODEL,
+    LANGUAGE_MODEL,
+    LARGE_VISION_MODEL,
+    VISION_MODEL,
+)
 
 HUGGING_FACE = "https://huggingface.co"
 NPM, PYPI = "npm", "PyPI"
@@ -132,6 +137,10 @@ _SMOLVLM = (
     f"{HUGGING_FACE}/HuggingFaceTB/SmolVLM-256M-Instruct/resolve/"
     "d039ab0d4b9311b617e8ffec1d06c8464364aeb3"
 )
+_SMOLVLM2 = (
+    f"{HUGGING_FACE}/HuggingFaceTB/SmolVLM2-500M-Video-Instruct/resolve/"
+    "4cde9d208e19519c36917aa170fffc7e381aa0ad"
+)
 _SMOLLM = (
     f"{HUGGING_FACE}/HuggingFaceTB/SmolLM2-1.7B-Instruct/resolve/"
     "31b70e2e869a7173562077fd711b654946d38674"
@@ -216,6 +225,28 @@ _ENTRIES = (
             ),
         ),
         installed_bytes=274_000_000,
+        converter="smolvlm.convert",
+        trial="try_vision_model",
+    ),
+    CatalogueEntry(
+        name=LARGE_VISION_MODEL,
+        version="4cde9d20-1",
+        purpose="Describes incidents, and checks pictures in place of smolvlm-256m.",
+        licence="Apache-2.0",
+        source="Hugging Face HuggingFaceTB/SmolVLM2-500M-Video-Instruct, revision 4cde9d20",
+        files=(
+            RemoteFile(
+                url=f"{_SMOLVLM2}/model.safetensors",
+                sha256="b9bfd456c9472c0acd5719d6e514c4b859891af205ee1a736552fd3497b8b0c3",
+                size_bytes=2_029_990_624,
+            ),
+            RemoteFile(
+                url=f"{_SMOLVLM2}/tokenizer.json",
+                sha256="5ece781dc8d2b2f3e2f289ca0ae50b17cfc27dd27bfe7971bb8241e0b964331a",
+                size_bytes=3_548_256,
+            ),
+        ),
+        installed_bytes=521_000_000,
         converter="smolvlm.convert",
         trial="try_vision_model",
     ),

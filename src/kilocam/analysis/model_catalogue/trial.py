@@ -130,17 +130,17 @@ def try_joint_model(model: Model) -> None:
 
 
 def try_vision_model(model: Model) -> None:
-    """The model sees the camera, and no dog."""
+    """The model sees the camera, and no zebra."""
     from kilocam.analysis.enrichments.vision_language.engine import VisionEngine
     from kilocam.analysis.enrichments.vision_language.types import VisionTask
     from kilocam.media.codecs import encode_jpeg
 
     engine, jpeg = VisionEngine(model), encode_jpeg(known_picture(_SIDE, _SIDE))
-    camera, dog = (
+    camera, zebra = (
         engine.answer(VisionTask(jpeg=jpeg, question=f"Is there a {each}? Answer yes or no."))
-        for each in ("camera", "dog")
+        for each in ("camera", "zebra")
     )
-    if not camera > 0.5 > dog:
+    if not camera > 0.5 > zebra:
         raise ModelError("it does not tell what a known picture shows")
 
 

@@ -16,7 +16,12 @@ from typing import TypeVar
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.models.json_fields import parse_fields
 from kilocam.events.kinds.faces import FACE_MODEL
-from kilocam.events.kinds.model_states import DESCRIPTION_MODEL, LANGUAGE_MODEL, VISION_MODEL
+from kilocam.events.kinds.model_states import (
+    DESCRIPTION_MODEL,
+    LANGUAGE_MODEL,
+    LARGE_VISION_MODEL,
+    VISION_MODEL,
+)
 
 DETECTOR_MODEL = "ssdlite-mobilenet-v2-int8"
 FLOAT_DETECTOR_MODEL = "ssdlite-mobilenet-v2"
@@ -51,7 +56,7 @@ EMBEDDING_RUNTIME = "embedding"
 REQUIRED_MODELS = frozenset({DETECTOR_MODEL, FLOAT_DETECTOR_MODEL, OCR_MODEL, EMBEDDING_MODEL})
 OPTIONAL_MODELS = frozenset({
     YOLOX_MODEL, STRONG_MODEL, DESCRIPTION_MODEL, VISION_MODEL, LANGUAGE_MODEL, SOUND_MODEL,
-    FACE_MODEL, *SPEECH_MODELS,
+    LARGE_VISION_MODEL, FACE_MODEL, *SPEECH_MODELS,
 })  # fmt: skip
 """Both together are the catalogue; all other models are the user's own."""
 _T = TypeVar("_T")
@@ -208,6 +213,11 @@ def sound_model_name(directory: Path) -> str:
     """The model for sounds that is installed, intact or not; `SOUND_MODEL` if there is none."""
     names = (SOUND_MODEL, FORMER_SOUND_MODEL)
     return next((name for name in names if is_installed(name, directory)), SOUND_MODEL)
+
+
+def vision_model_name(directory: Path) -> str:
+    """The larger vision-language model if it is installed, or else the smaller one."""
+    return LARGE_VISION_MODEL if is_installed(LARGE_VISION_MODEL, directory) else VISION_MODEL
 
 
 def has_sound_model(directory: Path) -> bool:

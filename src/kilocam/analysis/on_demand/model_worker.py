@@ -33,7 +33,7 @@ _FAILURE_SHOWN_S = 3_600.0
 """Only a request starts the worker, so no further attempt may come."""
 MAX_WAITING = 64
 """Requests of each priority; more are refused."""
-_OPTIONS = PoolOptions(workers=1, start_s=120, task_s=120)
+AWAITED = PoolOptions(workers=1, start_s=120, task_s=120)
 """On a busy machine, the worker gets a small share of a core."""
 _MAX_LINE_BYTES = 4 * 1024 * 1024
 _CONNECTION_S = 300.0
@@ -49,18 +49,18 @@ def installed_reference(name: str, directory: Path) -> str:
 
 
 class ModelWorker(Generic[Task, Outcome]):
-    """The worker of the `kind` that runs the model `name`; it answers within `serving`."""
+    """The worker of a `kind`, for the model that `name` gives; it answers within `serving`."""
 
     def __init__(
         self,
-        name: str,
+        name: Callable[[], str],
         kind: str,
         directory: Path,
         idle_s: float,
-        max_rss_bytes: int = _OPTIONS.max_rss_bytes,
+        options: PoolOptions = AWAITED,
     ) -> None:
         self._name, self._directory = name, directory
-        options = replace(_OPTIONS, idle_s=idle_s, max_rss_bytes=max_rss_bytes)
+        options = replace(options, idle_s=idle_s)
         self.pool = WorkerPool[Task, Outcome](enrichment_command(directory, kind), options)
         self._urgent: deque[_Request[Task, Outcome]] = deque()
         self._others: deque[_Request[Task, Outcome]] = deque()
@@ -69,7 +69,7 @@ class ModelWorker(Generic[Task, Outcome]):
         """The reference of the worker's model."""
         self._problem = "", 0.0
         """Why the worker did not start, and when to try again."""
-        self._failure = LastingFailure(TASK_FAILING, "models", f"starting {name}", after_s=0)
+        self._failure = LastingFailure(TASK_FAILING, "models", f"starting {name()}", after_s=0)
 
     async def do(self, tasks: Sequence[Task], *, is_urgent: bool = False) -> Sequence[Outcome]:
         """The outcome of each task. Cancelling it leaves the worker running.
@@ -79,7 +79,7 @@ class ModelWorker(Generic[Task, Outcome]):
         """
         queue = self._urgent if is_urgent else self._others
         if len(queue) >= MAX_WAITING:
-            raise WorkerError(f"{MAX_WAITING} requests wait for {self._name}; try again later")
+            raise WorkerError(f"{MAX_WAITING} requests wait for {self._name()}; try again later")
         outcomes: asyncio.Future[Sequence[Outcome]] = asyncio.get_running_loop().create_future()
         queue.append((tasks, outcomes))
         self.wake()
@@ -122,7 +122,7 @@ class ModelWorker(Generic[Task, Outcome]):
                 outcomes.set_exception(error)
 
     async def _load(self) -> None:
-        reference = installed_reference(self._name, self._directory)
+        reference = installed_reference(self._name(), self._directory)
         problem, retry_s = self._problem
         if time.monotonic() < retry_s:
             raise ModelError(problem)
@@ -132,7 +132,7 @@ class ModelWorker(Generic[Task, Outcome]):
             await self.pool.keep_started()
         except (ModelError, WorkerStartError) as error:
             if str(error) != problem:
-                _log.warning("%s does not start: %s", self._name, error)
+                _log.warning("%s does not start: %s", self._name(), error)
             self._problem = str(error), time.monotonic() + RETRY_S
             if reference:  # a model that nobody has added is no fault
                 self.report_failure(str(error))

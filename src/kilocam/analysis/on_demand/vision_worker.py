@@ -6,11 +6,14 @@ The first API process of a machine has the worker; the others reach it through a
 from base64 import b64decode, b64encode
 from collections.abc import Sequence
 from contextlib import AbstractAsyncContextManager
+from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from kilocam.analysis.enrichments.vision_language.types import CaptionTask, VisionTask
-from kilocam.analysis.models.manifest import is_installed
+from kilocam.analysis.models.manifest import is_installed, vision_model_name
 from kilocam.analysis.on_demand.model_worker import (
+    AWAITED,
     IDLE_S,
     ModelWorker,
     call_worker,
@@ -18,8 +21,11 @@ from kilocam.analysis.on_demand.model_worker import (
     share_worker,
 )
 from kilocam.core.network.stream_server import StreamServer
-from kilocam.events.kinds.model_states import VISION_MODEL
 from kilocam.events.visual_search.picture_checks.interfaces import VisionModel
+
+_AWAITED = replace(AWAITED, max_rss_bytes=1536 * 1024**2)
+_IN_IDLE_TIME = replace(_AWAITED, start_s=86_400, task_s=86_400)
+"""A full machine may have no time for it until the night."""
 
 
 class InstalledVisionModel:
@@ -34,23 +40,27 @@ class InstalledVisionModel:
 
     def name(self) -> str:
         """Empty while the model is not installed."""
-        return VISION_MODEL if is_installed(VISION_MODEL, self._directory) else ""
+        name = vision_model_name(self._directory)
+        return name if is_installed(name, self._directory) else ""
 
     def reference(self) -> str:
         """Name and version."""
-        return installed_reference(VISION_MODEL, self._directory)
+        return installed_reference(vision_model_name(self._directory), self._directory)
 
     def max_pictures(self, _questions: Sequence[str], _spent_tokens: int, /) -> None:
         """Only time limits them: pictures cost no money here."""
 
 
 class LocalVisionModel(InstalledVisionModel):
-    """A `VisionModel` that answers within `serving`."""
+    """A `VisionModel` that answers within `serving`; with `in_idle_time`, when a core is free."""
 
-    def __init__(self, directory: Path, idle_s: float = IDLE_S) -> None:
+    def __init__(
+        self, directory: Path, idle_s: float = IDLE_S, *, in_idle_time: bool = False
+    ) -> None:
         super().__init__(directory)
+        kind, options = ("describe", _IN_IDLE_TIME) if in_idle_time else ("vision", _AWAITED)
         self._worker = ModelWorker[VisionTask, float | str](
-            VISION_MODEL, "vision", directory, idle_s
+            partial(vision_model_name, directory), kind, directory, idle_s, options
         )
         self.pool = self._worker.pool
 

@@ -106,7 +106,7 @@ def prepare_process(
     """
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent handles Ctrl-C
     os.nice(_LOOK_NICENESS if kind == "look" else niceness)
-    if kind == "seek":  # a backfill may take days, so it uses idle time only
+    if kind in ("seek", "describe"):  # nobody waits for them, so they use idle time only
         os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     if accelerator in GRAPHICS_ACCELERATORS or (kind == "look" and has_video_device()):

@@ -197,6 +197,8 @@ def _describe_further(condition: Condition) -> Iterator[str]:
         yield translate("Only the way in counts.")
     elif condition.direction:
         yield translate("Only the way out counts.")
+    if condition.important:
+        yield translate("Only important ones count, such as a person at night or a stranger.")
     if condition.min_count:
         yield translate("At least {count} must be in view at once.", count=condition.min_count)
     if condition.with_classes:

@@ -1,57 +1,62 @@
-"""Summaries of a period, from stored facts only: no model writes a word of them."""
+"""Summaries of a period, from stored facts. A model's description is only quoted."""
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
-from datetime import date, datetime, timedelta, tzinfo
-from itertools import pairwise
+from datetime import date, tzinfo
 
 from kilocam.ask.answers.blind_times import BLINDING_FAULTS
 from kilocam.ask.answers.camera_status import describe_fault
 from kilocam.ask.answers.condition_checks import is_excluded, is_wanted
-from kilocam.ask.answers.counts import count_events, describe_counts, total_count
+from kilocam.ask.answers.counts import count_events, describe_counts
 from kilocam.ask.answers.event_finder import EventFinder
+from kilocam.ask.answers.ranked_incidents import (
+    choose_lead,
+    describe_lead,
+    list_days,
+    load_digests,
+    rank_incidents,
+)
 from kilocam.ask.answers.unknown_things import add_unknown_things
+from kilocam.ask.headline import split_sentences
 from kilocam.ask.plan import QuestionPlan
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.reads.types import PAGE_SIZE
 from kilocam.ask.text_format import (
     format_camera,
     format_clock,
+    format_day_and_time,
     format_period,
-    format_range,
+    join_first,
     join_parts,
 )
-from kilocam.ask.types import Reply, SummarySection
-from kilocam.ask.wording.answer_text import format_answer, sort_by_time
+from kilocam.ask.types import Reply, SectionKind, SummaryLine, SummarySection
+from kilocam.ask.wording.answer_text import format_answer
 from kilocam.ask.wording.event_text import (
     describe_event,
     describe_object,
-    name_class,
     quote,
 )
 from kilocam.core.languages import capitalise, translate, translate_count
-from kilocam.core.types.object_classes import SPEECH, TEXT
-from kilocam.core.units import SECOND_US
+from kilocam.core.types.object_classes import SPEECH
 from kilocam.events.reports.digest.anomalies import MIN_DAYS, describe_anomaly
-from kilocam.events.reports.digest.daily_digest import DigestAnomaly, EventCounts
-from kilocam.events.reports.story.facts import NO_PATH, ObjectPath, StoryFacts
-from kilocam.events.reports.story.sentences import StoryClause, join_clauses, tell_story
+from kilocam.events.reports.digest.daily_digest import Digest, DigestAnomaly
+from kilocam.events.reports.story.sentences import (
+    StoryClause,
+    join_clauses,
+    split_description,
+)
 from kilocam.events.search.clock_times import local_time_us
-from kilocam.events.search.incidents import QUIET_US, Incident, group_incidents
-from kilocam.events.types import Event, EventFilter, SearchMatch
-from kilocam.events.weak_classes import is_weak
+from kilocam.events.types import Event, EventFilter
+from kilocam.events.weak_classes import told_label
 
 _SHOWN = 5
 """Items of each section, at most."""
-_CLASSES_OF_INCIDENT = 3
-_DAWN_HOUR = 5
-_MAX_DAYS = 8
-"""Only the last days of a period are searched for the unusual: each takes up to a second."""
+_MAX_LINES = 12
 
 
 async def summarise(finder: EventFinder, plan: QuestionPlan) -> Reply:
-    """Gaps first, then the unusual, alerts, speech, totals and the rarest incidents."""
+    """What matters most, other incidents in order of time, routine, and at last the gaps."""
     found = await finder.with_coverage(await finder.find(plan))
     wanted = EventFilter(
         cameras=plan.cameras,
@@ -60,28 +65,93 @@ async def summarise(finder: EventFinder, plan: QuestionPlan) -> Reply:
         from_us=found.from_us,
         to_us=found.to_us,
     )
+    digests = await load_digests(finder, found)
+    ranked = await rank_incidents(finder, found, digests)
+    lead = choose_lead(found, ranked)
+    listed, routine = _fold_routine(plan, ranked, len(lead))
     counts = await count_events(finder, found, (found.from_us or 0, found.to_us))
-    totals = _describe_totals(found, counts)
-    doubts = await add_unknown_things(finder, found, finder.make_reply(found, totals.text, ()))
+    totals = describe_counts(found, counts)
+    if found.has_all and not ranked:
+        totals, _ = format_answer(replace(found, has_said_missing=True))
+    doubts = await add_unknown_things(finder, found, finder.make_reply(found, totals, ()))
+    headline = describe_lead(found, ranked) if lead or plan.unusual else ""
     has_speech = not (plan.labels or plan.unusual or is_excluded(plan, SPEECH))
     parts = [
-        await _find_gaps(finder, found, wanted),
-        await _find_unusual(finder, found),
+        _tell_incidents("important", headline, lead),
+        _tell_incidents("incidents", "", sorted(listed, key=lambda each: each.event.start_us)),
+        _describe_routine(found, routine),
+        _find_unusual(finder, found, digests),
         await _find_alerts(finder, plan, wanted),
         await _find_speech(finder, wanted) if has_speech else None,
-        replace(totals, text=doubts.answer),
-        await _find_incidents(finder, found, wanted, counts),
+        SummarySection(kind="totals", text=doubts.answer),
+        await _find_gaps(finder, found, wanted),
     ]
-    sections = tuple(each for each in parts if each is not None)
+    sections = tuple(each for each in parts if each and each.text)
     cited = {event.id: event for each in sections for event in each.events}
     reply = finder.make_reply(found, "\n".join(each.text for each in sections), ())
-    citations = finder.data.cite(sort_by_time(list(cited.values()), found.from_us or 0))
+    if not lead and (
+        unusual := next((e for e in sections if e.kind == "unusual" and e.events), None)
+    ):
+        headline = split_sentences(unusual.text)[0].strip() if plan.unusual else ""
     return replace(
         reply,
+        headline=headline,
         sections=sections,
-        citations=(*citations, *doubts.citations),
+        citations=(*finder.data.cite([*cited.values()]), *doubts.citations),
         unknown_things=doubts.unknown_things,
     )
+
+
+def _fold_routine(
+    plan: QuestionPlan, ranked: Sequence[SummaryLine], lead_count: int
+) -> tuple[list[SummaryLine], list[SummaryLine]]:
+    """Divide the rest into lines and routine. What repeats camera, class and title is routine."""
+    listed, routine, seen = list[SummaryLine](), list[SummaryLine](), set[tuple[str, str, str]]()
+    for at, each in enumerate(ranked):
+        label = told_label(each.event)
+        key = each.event.camera, label, split_description(each.event.description)[0]
+        is_news = label and label != SPEECH and key not in seen and not plan.unusual
+        is_listed = (each.importance.is_important or is_news) and len(listed) < _MAX_LINES
+        seen.add(key)
+        if at >= lead_count:
+            (listed if is_listed else routine).append(each)
+    return listed, routine
+
+
+def _tell_incidents(kind: SectionKind, lead: str, lines: Sequence[SummaryLine]) -> SummarySection:
+    """Each has its time and place, its story, a model's reading, and reasons that `lead` lacks."""
+    stories = []
+    for line in lines:
+        event, reasons = line.event, "; ".join(() if lead else line.importance.describe())
+        head = f"{format_camera(event.camera)}, {format_day_and_time(event.start_us)}:"
+        reading = split_description(event.description)[1]
+        after = (
+            "" if line.story else f"{capitalise(describe_object(event))}.",  # another system's
+            reading and translate("A model's reading: {text}.", text=quote(reading.rstrip("."))),
+            reasons and translate("Why it matters: {reasons}.", reasons=reasons),
+        )
+        first, *others = (StoryClause(e, event, event.start_us) for e in (head, *after) if e)
+        stories.append([first, *line.story, *others])
+    return SummarySection(
+        kind=kind,
+        text="\n".join(filter(None, [lead, *map(join_clauses, stories)])),
+        events=[each.event for each in lines],
+        stories=stories,
+        lines=lines,
+    )
+
+
+def _describe_routine(found: PlanResult, routine: Sequence[SummaryLine]) -> SummarySection:
+    """Important incidents for which there was no room are no routine."""
+    left_out = sum(each.importance.is_important for each in routine)
+    by_camera = Counter(each.event.camera for each in routine[left_out:])
+    places = [f"{format_camera(camera)} ({count})" for camera, count in by_camera.most_common()]
+    text = join_parts(
+        translate("Further important incidents: {count}.", count=left_out) if left_out else "",
+        translate("Routine: {places}.", places=join_first(places, _SHOWN)) if places else "",
+        translate("Older ones are not counted.") if routine and not found.has_all else "",
+    )
+    return SummarySection(kind="routine", text=text)
 
 
 async def _find_gaps(
@@ -102,21 +172,18 @@ async def _find_gaps(
     return SummarySection(kind="gaps", text=translate("Gaps: {gaps}", gaps=text))
 
 
-async def _find_unusual(finder: EventFinder, found: PlanResult) -> SummarySection | None:
-    first, last = (
-        datetime.fromtimestamp(at_us // SECOND_US, finder.zone).date()
-        for at_us in (found.from_us or 0, min(found.to_us - 1, finder.now_us))
-    )
-    day_count = (last - first).days + 1
-    unusual: list[tuple[DigestAnomaly, str]] = []
-    compared_count = 0
-    for day in (last - timedelta(back) for back in range(min(day_count, _MAX_DAYS))):
-        digest = await finder.data.digest(day, finder.zone, found.plan.cameras)
-        if digest is not None and digest.compared >= MIN_DAYS:
-            compared_count += 1
-            when = format_period(digest.from_us, digest.to_us, finder.now_us)
-            unusual += [(e, when) for e in digest.unusual if _concerns(found, e, day, finder.zone)]
-    if not unusual and not found.plan.unusual:
+def _find_unusual(
+    finder: EventFinder, found: PlanResult, digests: Sequence[Digest]
+) -> SummarySection | None:
+    """Numbers of events that differ from those of the days before."""
+    compared = [each for each in digests if each.compared >= MIN_DAYS]
+    unusual = [
+        (each, format_period(digest.from_us, digest.to_us, finder.now_us))
+        for digest in compared
+        for each in digest.unusual
+        if _concerns(found, each, digest.day, finder.zone)
+    ]
+    if not unusual and (finder.is_partial or not found.plan.unusual):
         return None
     shown = sorted(unusual, key=lambda each: each[0].unusual.ordinary)[:_SHOWN]
     listed = "; ".join(
@@ -125,33 +192,15 @@ async def _find_unusual(finder: EventFinder, found: PlanResult) -> SummarySectio
     )
     if shown:
         text = join_parts(translate("Unusual: {list}.", list=listed), _more(len(unusual)))
-    elif finder.is_partial:
-        text = translate("I can't tell whether anything was unusual.")
-    elif compared_count:
-        text = translate(
-            "The numbers of events are as on the days before. I can't judge behaviour."
-        )
+    elif compared:
+        text = translate("The numbers of events are as on the days before.")
     else:
-        text = translate(
-            "I can't tell what is unusual: that needs {days} days before.", days=MIN_DAYS
-        )
-    at_night = [
-        each
-        for each in found.events
-        if found.plan.unusual
-        and each.label == "person"
-        and not is_weak(each)
-        and datetime.fromtimestamp(each.start_us // SECOND_US, finder.zone).hour < _DAWN_HOUR
-    ][:_SHOWN]
-    if at_night:  # these need no days to compare with
-        listed = "; ".join(map(describe_event, at_night))
-        text = join_parts(translate("In the small hours: {list}.", list=listed), text)
-    if 0 < compared_count < day_count:
+        text = translate("To compare numbers of events, I need {days} days before.", days=MIN_DAYS)
+    if 0 < len(compared) < (day_count := len(list_days(finder, found))):
         text += " " + translate(
-            "Only {count} of {total} days could be compared.", count=compared_count, total=day_count
+            "Only {count} of {total} days could be compared.", count=len(compared), total=day_count
         )
-    events = [*at_night, *(each.event for each, _ in shown if each.event)]
-    return SummarySection(kind="unusual", text=text, events=events)
+    return SummarySection(kind="unusual", text=text, events=[e.event for e, _ in shown if e.event])
 
 
 def _concerns(found: PlanResult, anomaly: DigestAnomaly, day: date, zone: tzinfo) -> bool:
@@ -213,90 +262,6 @@ async def _find_speech(finder: EventFinder, wanted: EventFilter) -> SummarySecti
         "" if has_all else translate("Older ones are not counted."),
     )
     return SummarySection(kind="speech", text=text, events=shown)
-
-
-def _describe_totals(found: PlanResult, counts: Sequence[EventCounts]) -> SummarySection:
-    if found.has_all:
-        text, _ = format_answer(replace(found, has_said_missing=True))
-        return SummarySection(kind="totals", text=text)
-    return SummarySection(kind="totals", text=describe_counts(found, counts))
-
-
-async def _find_incidents(
-    finder: EventFinder, found: PlanResult, wanted: EventFilter, counts: Sequence[EventCounts]
-) -> SummarySection | None:
-    """An incident is as rare as its rarest class is at its camera in the period.
-
-    A weak detection is rare because it is a mistake, so it counts least, as a sign does.
-    """
-    totals = {(e.camera, e.label): total_count([e]) for e in counts if e.label != SPEECH}
-    events = {each.id: each for each in found.events}
-    for camera, label in () if found.has_all else sorted(totals, key=totals.__getitem__)[:_SHOWN]:
-        rare = replace(wanted, cameras=(camera,), labels=(label,))
-        events |= {each.id: each for each in (await finder.data.events(rare, newest_only=True))[0]}
-    matches = [
-        SearchMatch(
-            event=each,
-            score=0 if is_weak(each) or each.label == TEXT else 1 / totals[each.camera, each.label],
-            matched=frozenset(),
-        )
-        for each in events.values()
-        if (each.camera, each.label) in totals and each.start_us >= (found.from_us or 0)
-    ]
-    matches.sort(key=lambda each: (-each.score, -each.event.score))
-    incidents = _varied(group_incidents(matches))
-    sure = [each for each in incidents if not is_weak(each.best)]
-    shown = sorted((sure or incidents)[:_SHOWN], key=lambda each: each.start_us)
-    if not shown:
-        return None
-    paths = await finder.data.paths([each.best for each in shown])
-    stories = [_tell(finder, found, each, paths.get(each.best.id, NO_PATH)) for each in shown]
-    return SummarySection(
-        kind="incidents",
-        text=join_parts(translate("The rarest incidents:"), *map(join_clauses, stories)),
-        events=[event for each in shown for event in _examples(each)],
-        stories=stories,
-    )
-
-
-def _examples(incident: Incident) -> list[Event]:
-    """Return its rarest event, and the best ones of further classes."""
-    by_label = {incident.best.label: incident.best}
-    for event in sorted(incident.events, key=lambda each: (is_weak(each), -each.score)):
-        by_label.setdefault(event.label, event)
-    return list(by_label.values())[:_CLASSES_OF_INCIDENT]
-
-
-def _tell(
-    finder: EventFinder, found: PlanResult, incident: Incident, path: ObjectPath
-) -> list[StoryClause]:
-    """Return place and time, and then the story with the first words that were said."""
-    best = incident.best
-    spoken = [
-        each
-        for each in found.events
-        if (each.label, each.camera) == (SPEECH, best.camera)
-        and incident.start_us - QUIET_US <= each.start_us <= incident.end_us + QUIET_US
-    ]
-    pairs = pairwise(sorted(incident.events, key=lambda each: (each.label, each.start_us)))
-    several = {a.label for a, b in pairs if a.label == b.label and b.start_us < a.end_us}
-    facts = StoryFacts(events=(*_examples(incident), *spoken[-1:]), path=path, several=(*several,))
-    head = f"{format_camera(best.camera)}, {format_range(incident.start_us, incident.end_us)}:"
-    if not best.shows_object:  # such as a sign, or the report of another system
-        head += f" {capitalise(name_class(best.label))}."
-    return [StoryClause(head, best, incident.start_us), *tell_story(facts, finder.now_us)]
-
-
-def _varied(incidents: Iterable[Incident]) -> list[Incident]:
-    """Put the first incident of each camera and class before the second of any."""
-    seen = Counter[tuple[str, str]]()
-
-    def turn(incident: Incident) -> int:
-        key = incident.best.camera, incident.best.label
-        seen[key] += 1
-        return seen[key]
-
-    return sorted(incidents, key=turn)
 
 
 def _more(count: int) -> str:

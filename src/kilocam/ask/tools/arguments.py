@@ -89,7 +89,7 @@ class Filter(Scope):
 class FindArguments(Filter):
     """List events, each with a handle. Without `when`: any time."""
 
-    order: Literal["newest", "oldest", "longest"] = "newest"
+    order: Literal["newest", "oldest", "longest", "important"] = "newest"
     limit: Annotated[int, Field(ge=1, description=f"up to {MAX_ROWS}; default 20")] = 20
 
 
@@ -128,6 +128,7 @@ class ProposeArguments(Filter):
 
     kind: Literal["alert", "clip", "case"]
     name: Annotated[str, Field(max_length=60)] = ""
+    important: Annotated[bool, Field(description="Alert only for such")] = False
     events: Annotated[_Names, Field(description="Handles")] = ()
 
 

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 from kilocam.ask.answers.counts import count_events, is_countable, total_count
 from kilocam.ask.answers.open_questions import describe_problem, look_at
+from kilocam.ask.answers.ranked_incidents import describe_lead, load_digests, rank_incidents
 from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.ask.plan_result import MAX_CITATIONS
 from kilocam.ask.public_results import Chip
@@ -11,6 +12,7 @@ from kilocam.ask.text_format import format_camera, format_clock, join_parts
 from kilocam.ask.tools.arguments import MAX_ROWS, FindArguments, LookArguments, SimilarArguments
 from kilocam.ask.tools.evidence import Evidence, Facts, Outcome, WrongCall
 from kilocam.ask.tools.filters import (
+    Matches,
     describe_scope,
     describe_seen,
     find_cameras,
@@ -41,6 +43,8 @@ async def find_events(evidence: Evidence, given: FindArguments, limit_s: float) 
     is_one_page = given.order == "newest" and is_countable(plan)
     matches = await find_matches(finder, plan, limit_s, is_one_page=is_one_page)
     found = matches.found
+    if given.order == "important":
+        return await _list_important(evidence, matches, given)
     if not found.has_all and given.order != "newest":
         raise WrongCall("there are too many events for that order: name a shorter time or a camera")
     total, is_exact = len(found.events), found.has_all
@@ -67,6 +71,39 @@ async def find_events(evidence: Evidence, given: FindArguments, limit_s: float) 
         chips=make_chips(finder, plan),
         footage=rows,
         plan=plan,
+        found=found,
+    )
+
+
+async def _list_important(evidence: Evidence, matches: Matches, given: FindArguments) -> Outcome:
+    """One row for each incident, with its reasons."""
+    finder, found = evidence.finder, matches.found
+    digests = await load_digests(finder, found) if is_countable(found.plan) else ()
+    ranked = await rank_incidents(finder, found, digests)
+    shown = ranked[: min(given.limit, MAX_ROWS)]
+    events = [each.event for each in shown]
+    rows = tuple(evidence.add_event(each, matches.read_by) for each in events)
+    reasons = ["; ".join(each.importance.describe()) for each in shown]
+    for row, text in zip(rows, reasons, strict=True):
+        evidence.facts[row.handle].text += f", {text}"
+    count = sum(each.importance.is_important for each in ranked)
+    amount = f"{count} important incidents, {len(shown)} listed"
+    remarks = [f"({each})" if each else "(routine)" for each in reasons]
+    present = {each.label for each in found.events} if found.has_all else KIND_OF
+    return Outcome(
+        lines=[
+            f"{describe_scope(evidence, found)}: {amount}, the most important first.",
+            *evidence.list_events(events, remarks),
+            describe_seen(found),
+        ],
+        notes=matches.notes,
+        facts=replace(
+            matches.make_facts(evidence, f"{amount}, {given.when}", present), total=count
+        ),
+        text=describe_lead(found, ranked),
+        chips=make_chips(finder, found.plan),
+        footage=rows,
+        plan=found.plan,
         found=found,
     )
 

@@ -25,6 +25,7 @@ async def propose(evidence: Evidence, given: ProposeArguments, limit_s: float) -
     if given.kind != "alert":
         return await _propose_clips(evidence, given)
     plan = await make_plan(evidence.finder, given, Intent.ALERT)
+    plan = plan.with_further(important=given.important)
     reply = await propose_alert(evidence.finder, plan, limit_s)
     chips = make_chips(evidence.finder, plan)
     name = given.name or " ".join(each.text for each in chips[::-1])[:60]

@@ -45,7 +45,7 @@ _LOOKS = 8
 
 
 class LlmSettings(Section):
-    """A language model that writes captions and helps to answer questions."""
+    """A language model that describes incidents and helps to answer questions."""
 
     base_url: Annotated[str, BeforeValidator(_base_url)] = ""
     """OpenAI-compatible endpoint, up to `/v1`. Pictures are sent there. Default: no language
@@ -59,7 +59,8 @@ class LlmSettings(Section):
     """HTTP proxy for the endpoint: `http://host:3128` or `http://user:password@host:3128`. Default:
     none, whatever `HTTPS_PROXY` says."""
     descriptions_per_day: Annotated[int, Field(ge=0, le=1_000_000)] = 500
-    """Captions for each tenant and UTC day. `0`: none."""
+    """Incidents that the endpoint describes for each tenant and UTC day. `0`: none, also not by the
+    built-in model."""
     tokens_per_question: Annotated[int, Field(ge=0, le=1_000_000)] = 30_000
     """Limit for the tokens of one question, in both directions. `0`: the model gets no
     questions."""
@@ -89,7 +90,7 @@ class LlmSettings(Section):
 
     @property
     def describes(self) -> bool:
-        """Whether new events get captions."""
+        """Whether the endpoint describes incidents."""
         return bool(self.base_url) and self.descriptions_per_day > 0
 
     @property
@@ -101,7 +102,7 @@ class LlmSettings(Section):
     def looks(self) -> int:
         """Pictures that the model may see for one question.
 
-        The default is 0 if captions are off: the user may not want to send pictures to the model.
+        The default is 0 without descriptions: the user may not want to send pictures to the model.
         """
         if self.looks_per_question is None:
             return _LOOKS if self.describes else 0

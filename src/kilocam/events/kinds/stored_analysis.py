@@ -32,7 +32,6 @@ class StoredEvent:
     contribution: Contribution
     """With the boxes of all loaded windows."""
     has_plate: bool = False
-    has_caption: bool = False
     embedded_by: Sequence[str] = ()
 
 

@@ -175,6 +175,5 @@ def event_from_rows(window: Window, rows: Sequence[Row]) -> StoredEvent:
             boxes=[boxes[at] for at in sorted(boxes)],
         ),
         has_plate=last["has_plate"],
-        has_caption=last["has_caption"],
         embedded_by=last["models"],
     )

@@ -12,7 +12,7 @@ order by start desc limit $6;
 -- stored as a window that starts a moment later.
 select c.camera, c.start as start_us, w.ends as end_us, w.looked as looked_us, e.id::text as id,
   e.class as label, e.still, c.sights, c.best as best_us, c.quality,
-  e.plate <> '' as has_plate, e.description <> '' as has_caption,
+  e.plate <> '' as has_plate,
   array(select model from likeness
     where tenant = $1 and event = e.id and start >= $3::timestamptz - interval '1 day') as models
 from ({{recent_windows}}) w
@@ -26,7 +26,7 @@ order by c.start desc limit $6;
 select c.camera, c.start as start_us, c.start + interval '2 s' as end_us, $5::timestamptz as looked_us,
   e.id::text as id,
   e.class as label, e.still, c.sights, c.best as best_us, c.quality,
-  e.plate <> '' as has_plate, e.description <> '' as has_caption,
+  e.plate <> '' as has_plate,
   array(select model from likeness
     where tenant = $1 and event = e.id and start >= $3::timestamptz - interval '1 day') as models
 from contribution c

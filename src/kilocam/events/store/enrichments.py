@@ -3,7 +3,7 @@
 OCR text of a window replaces its earlier text. Audio has no windows: a camera's sound is
 transcribed in ranges. A transcript and the progress of its range are saved in one transaction, so
 two analysts cannot save it twice. An event gets one caption. Captions are counted before the model
-is called, so a tenant's daily budget holds even if an analyst crashes. An event gets one
+is called, so a tenant's daily budget holds even if a process crashes. An event gets one
 plate, which never changes. Tags are only added.
 """
 
@@ -195,6 +195,11 @@ class EnrichmentStore:
                 self._audio_sql["delete_finished_audio"], key.tenant, key.camera
             )
 
+    async def needs_caption(self, key: CameraKey, event_id: str) -> bool:
+        """Whether an event exists, has no caption, and shows no erased time."""
+        async with storage_transaction(self._database, key.tenant) as transaction:
+            return bool(await transaction.fetchval(_SQL["needs_caption"], key.tenant, event_id))
+
     async def reserve_caption(
         self, key: CameraKey, event_id: str, day: date, budget: int
     ) -> CaptionReservation:
@@ -226,7 +231,8 @@ class EnrichmentStore:
     async def save_caption(self, key: CameraKey, event_id: str, caption: str, model: str) -> bool:
         """Save the caption of an event, and return whether it was saved.
 
-        False: the event no longer exists, or it has a caption already.
+        False: the event no longer exists, or it has a caption already. Of an empty caption only
+        the model is saved, so that it is not asked again.
 
         Raises:
             ResultRejected: the caption can never be stored.
@@ -234,6 +240,9 @@ class EnrichmentStore:
         async with storage_transaction(self._database, key.tenant) as transaction:
             # Lock out window writers: they would rebuild the event without the caption.
             await transaction.execute(_SQL["hold"], key.tenant, [key.partition])
+            if not caption:
+                await transaction.execute(_SQL["note_no_caption"], key.tenant, event_id, model)
+                return False
             row = await transaction.fetchrow(
                 _SQL["save_caption"], key.tenant, event_id, caption, model
             )

@@ -10,7 +10,7 @@ order by start, e.id limit $7;
 -- event has.
 select c.camera, c.start as start_us, c.last as end_us, 0 as looked_us, e.id::text as id,
   e.class as label, e.still and c.never_moves as still, c.sights, c.best as best_us, c.quality,
-  e.plate <> '' as has_plate, e.description <> '' as has_caption,
+  e.plate <> '' as has_plate,
   array(select model from likeness where tenant = $1 and event = $2::text::uuid
     and start >= $3::timestamptz - interval '1 day' and start < $5::timestamptz + interval '1 day'
   ) as models

@@ -35,6 +35,7 @@ class PictureChecks:
         self._service = service
         self._cameras = cameras
         self._playback = playback
+        self.built_in = service.fallback or service.vision
 
     async def models(self) -> PictureModels:
         """The models that can judge pictures now."""

@@ -3,7 +3,8 @@
 import json
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
-from datetime import date, timedelta
+from datetime import date, timedelta, tzinfo
+from functools import partial
 from typing import Annotated
 from uuid import UUID
 
@@ -11,6 +12,7 @@ from pydantic import AfterValidator, Field
 
 from kilocam.core.types.api_model import ApiModel, Micro, Nothing
 from kilocam.core.units import DAY_US, find_timezone
+from kilocam.events.reports.descriptions.service import IncidentDescriber
 from kilocam.events.reports.digest.anomalies import Anomaly
 from kilocam.events.reports.digest.daily_digest import Digest
 from kilocam.events.reports.review.notes import BlindTime, ReviewDigests, find_blind_times
@@ -22,6 +24,7 @@ from kilocam.events.reports.review.types import (
     Position,
     Selection,
 )
+from kilocam.events.reports.story.importance import judge_importance
 from kilocam.events.search.clock_times import local_time_us
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Fleet
@@ -32,6 +35,7 @@ from kilocam.sites.regions.camera_split import join_keys, split_cameras, unite
 from kilocam.sites.regions.event_lookup import RegionEvent
 
 MAX_COUNT = 99
+_DESCRIBE_S = 120
 
 
 @dataclass(frozen=True, slots=True)
@@ -154,6 +158,15 @@ class Notes:
     unusual: list[UnusualIncident]
     missing: list[BlindTime]
     is_analysed: bool
+    important: tuple[_Card, ...] = ()
+
+
+class EventIncidents(ApiModel):
+    """Events whose incidents are wanted."""
+
+    events: Annotated[tuple[UUID, ...], Field(max_length=100)]
+    describes: bool = False
+    """Wait for a description of the first one."""
 
 
 def day_bounds(days: Sequence[date], timezone: str) -> tuple[int, int]:
@@ -174,7 +187,9 @@ class RegionalReview:
         *,
         digests: ReviewDigests,
         regions: Regions,
+        describer: IncidentDescriber,
     ) -> None:
+        self._describer = describer
         self._review, self._fleet, self._cameras = review, fleet, cameras
         self._users, self._digests, self._regions = users, digests, regions
         share = regions.share
@@ -185,6 +200,13 @@ class RegionalReview:
         self.days = share("list_incident_days", ReviewScope, list[date], self._days, merge=unite)
         self.events = share("list_incident_events", IncidentEventsRequest, _Events, self._events)
         self.notes = share("get_review_notes", ReviewScope, Notes, self._notes, longest_s=30)
+        self.of_events = share(
+            "list_event_incidents",
+            EventIncidents,
+            dict[str, _Card],
+            self._of_events,
+            longest_s=_DESCRIBE_S,
+        )
         self.mark = share("mark_seen", MarkRequest, Nothing, self._mark)
         self.undo = share("undo_mark", UUID, Nothing, self._undo)
         self.mark_events = share("mark_events_seen", EventMark, Nothing, self._mark_events)
@@ -219,8 +241,8 @@ class RegionalReview:
 
     async def _notes(self, caller: Caller, scope: ReviewScope) -> Notes:
         selection = await self._select(caller, scope)
-        cameras = selection.cameras
-        digests = await self._digests.load(caller, find_timezone(scope.timezone), scope.days)
+        cameras, zone = selection.cameras, find_timezone(scope.timezone)
+        digests = await self._digests.load(caller, zone, scope.days)
         accounts = (e for digest in digests for e in digest.accounts if e.camera in cameras)
         added_us = await self._fleet.enabled_cameras(caller.tenant)
         gaps = await self._review.short_gaps(selection, added_us)
@@ -228,7 +250,30 @@ class RegionalReview:
             unusual=await self._unusual(caller, selection, digests),
             missing=find_blind_times(digests, await self._review.faults(selection), gaps, cameras),
             is_analysed=any(each.looked or each.skipped for each in accounts),
+            important=await self._important(caller, selection, digests, zone),
         )
+
+    async def _important(
+        self, caller: Caller, selection: Selection, digests: Sequence[Digest], zone: tzinfo
+    ) -> tuple[IncidentCard, ...]:
+        top = [e for digest in digests for e in digest.top if e.event.camera in selection.cameras]
+        starts = {
+            (each.event.camera, each.event.start_us)
+            for each in await self._cameras.redact_results(caller, top)
+            if judge_importance(each.event, each.path, zone).is_important
+        }
+        cards = await self._review.cards_in(selection, starts)
+        return tuple([await redact_card(self._cameras, caller, each) for each in cards])
+
+    async def _of_events(self, caller: Caller, asked: EventIncidents) -> dict[str, IncidentCard]:
+        ids = [str(each) for each in asked.events]
+        load = partial(self._review.cards_of_events, caller.tenant, ids, caller.narrow(()))
+        cards = await load()
+        if asked.describes and (card := cards.get(ids[0])) and card.story:
+            _, view = await self._cameras.view(caller, card.parts[0].camera)
+            if not view.hidden and await self._describer.describe_now(caller.tenant, card.story):
+                cards = await load()
+        return {id_: await redact_card(self._cameras, caller, e) for id_, e in cards.items()}
 
     async def _unusual(
         self, caller: Caller, selection: Selection, digests: Iterable[Digest]
@@ -307,7 +352,8 @@ async def redact_card(cameras: CameraLookup, caller: Caller, card: IncidentCard)
     if story is not None:
         events = await cameras.redact_events(caller, story.events)
         recognised = await cameras.redact_events(caller, story.recognised)
-        story = replace(story, events=events, recognised=recognised)
+        candidates = await cameras.redact_results(caller, story.candidates)
+        story = replace(story, events=events, recognised=recognised, candidates=candidates)
     return replace(card, pictures=await cameras.redact_events(caller, card.pictures), story=story)
 
 

@@ -11,6 +11,7 @@ from kilocam.events import Event, ResultPage
 from kilocam.events.reports.review.neighbours import find_neighbours
 from kilocam.events.reports.review.service import ReviewService
 from kilocam.events.reports.review.types import IncidentCard, Position
+from kilocam.events.reports.story.facts import StoryFacts
 from kilocam.events.visibility.camera_lookup import (
     CameraLookup,
     permitted_cameras,
@@ -33,6 +34,7 @@ from kilocam.sites.review.calls import (
     CameraNeighbours,
     CameraTime,
     CardsRequest,
+    EventIncidents,
     IncidentEventsRequest,
     MarkRequest,
     Notes,
@@ -69,9 +71,7 @@ class IncidentScope:
 
     def has_card(self, region: str, card: IncidentCard) -> bool:
         """The same for all cameras of a card."""
-        events = *card.pictures, *(card.story.events if card.story else ())
-        cameras = {each.camera for each in card.parts} | {each.camera for each in events}
-        return all(self.has(region, each) for each in cameras)
+        return all(self.has(region, each) for each in _cameras_of(card))
 
 
 class Incidents:
@@ -173,7 +173,23 @@ class Incidents:
             if scope.has(region, each.anomaly.series.camera)
             and (each.card is None or scope.has_card(region, each.card))
         ]
-        return Notes(anomalies, missing, any(each.is_analysed for _, each in answers))
+        important = (
+            e for region, of_it in answers for e in of_it.important if scope.has_card(region, e)
+        )
+        return Notes(anomalies, missing, any(e.is_analysed for _, e in answers), tuple(important))
+
+    async def of_events(self, caller: Caller, asked: EventIncidents) -> dict[str, IncidentCard]:
+        """The incidents of some events, by their ids. An older region has none."""
+        split, ids = await split_cameras(self._regions, caller), {*map(str, asked.events)}
+        return {
+            id_: card
+            for region, cards in (await self.calls.of_events.gather(caller, asked)).items()
+            for id_, card in cards.items()
+            if id_ in ids
+            and all(
+                caller.principal.sees(e) and split.region_of(e) == region for e in _cameras_of(card)
+            )
+        }
 
     async def mark(
         self, caller: Caller, scope: IncidentScope, ids: Sequence[str] | None, *, seen: bool
@@ -195,6 +211,12 @@ class Incidents:
         return bool(
             await self.calls.days.ask(caller, replace(scope, whole=whole).of, scope.cameras)
         )
+
+
+def _cameras_of(card: IncidentCard) -> set[str]:
+    story = card.story or StoryFacts()
+    events = *card.pictures, *story.events, *(each.event for each in story.candidates)
+    return {each.camera for each in card.parts} | {each.camera for each in events}
 
 
 def _parse_state(text: str) -> dict[str, int]:

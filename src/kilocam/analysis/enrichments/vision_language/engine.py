@@ -4,6 +4,7 @@ Of a yes/no question, the only output is how likely the answer begins with "yes"
 The picture comes before the question, so further questions reuse nearly all of the work.
 """
 
+import math
 from collections.abc import Sequence
 from functools import cached_property
 from io import BytesIO
@@ -15,12 +16,11 @@ from PIL import Image
 
 from kilocam.analysis.enrichments.vision_language.types import (
     HEAD_WIDTH,
-    KEY_HEAD_COUNT,
     MAX_POSITIONS,
     PICTURE_SIDE,
-    TEXT_LAYER_COUNT,
-    TEXT_WIDTH,
+    TEXT_SHAPES,
     WORD_NETWORK,
+    YES_BIAS,
     CaptionTask,
     VisionTask,
 )
@@ -32,10 +32,8 @@ from kilocam.core.cache import Cache
 Floats = NDArray[np.float32]
 MAX_QUESTION_TOKENS = 160
 MAX_CAPTION_TOKENS = 40
-_PAST = slice(1, 1 + 2 * TEXT_LAYER_COUNT)
-_NO_PICTURE = np.zeros((1, 0, TEXT_WIDTH), np.float32)
 _CACHED_PICTURES = 8
-"""Each takes 3 MB."""
+"""Each takes 3 to 6 MB."""
 # The makers' chat template, for a picture of one tile.
 _BEFORE_PICTURE = "<|im_start|>User:<fake_token_around_image><global-img>"
 _AFTER_PICTURE = "<fake_token_around_image>"
@@ -47,6 +45,10 @@ class VisionEngine:
 
     def __init__(self, model: Model) -> None:
         self._model, folder = model, model.manifest.name
+        width, layer_count, key_head_count = TEXT_SHAPES[folder]
+        self._no_picture = np.zeros((1, 0, width), np.float32)
+        self._no_past = [np.zeros((1, key_head_count, 0, HEAD_WIDTH), np.float32)] * 2 * layer_count
+        self._past = slice(1, 1 + 2 * layer_count)
         self._tokenizer = tokenizers.Tokenizer.from_file(
             str(model.path(f"{folder}/tokenizer.json"))
         )
@@ -65,7 +67,8 @@ class VisionEngine:
         Raises:
             FootageError: the picture cannot be decoded.
         """
-        return min(1.0, float(self._read_question(task)[0][0].sum()))
+        yes = min(1.0, float(self._read_question(task)[0][0].sum()))
+        return yes / (yes + (1 - yes) * math.exp(YES_BIAS[self._model.manifest.name]))
 
     def caption(self, task: VisionTask) -> str:
         """The first sentence of the answer, always with the most likely word.
@@ -83,7 +86,7 @@ class VisionEngine:
                 break
             if len(ids) >= MAX_CAPTION_TOKENS or outputs[1].shape[2] >= MAX_POSITIONS:
                 return f"{text}…"
-            outputs = self._advance(outputs[_PAST], [id_], _NO_PICTURE)
+            outputs = self._advance(outputs[self._past], [id_], self._no_picture)
         return text
 
     @cached_property
@@ -99,7 +102,7 @@ class VisionEngine:
             *question[:MAX_QUESTION_TOKENS],
             *self._encode(_AFTER_QUESTION),
         ]
-        return self._advance(past, ids, _NO_PICTURE)
+        return self._advance(past, ids, self._no_picture)
 
     def _read_picture(self, jpeg: bytes) -> Sequence[Floats]:
         """The keys and values of all layers, up to the end of the picture."""
@@ -110,8 +113,7 @@ class VisionEngine:
         tile = picture.resize((PICTURE_SIDE, PICTURE_SIDE), Image.Resampling.LANCZOS)
         pixels = np.asarray(tile, np.float32).transpose(2, 0, 1)[np.newaxis] / 127.5 - 1
         (tokens,) = self._picture_network.run(np.ascontiguousarray(pixels))
-        empty = [np.zeros((1, KEY_HEAD_COUNT, 0, HEAD_WIDTH), np.float32)] * (2 * TEXT_LAYER_COUNT)
-        return self._advance(empty, self._encode(_BEFORE_PICTURE), tokens)[_PAST]
+        return self._advance(self._no_past, self._encode(_BEFORE_PICTURE), tokens)[self._past]
 
     def _advance(
         self, past: Sequence[Floats], ids: Sequence[int], picture: Floats

@@ -1,12 +1,15 @@
-"""The task of the vision-language worker, and the shape of its model."""
+"""The task of the vision-language worker, and the shapes of its models."""
 
 from dataclasses import dataclass
 
+from kilocam.events.kinds.model_states import LARGE_VISION_MODEL, VISION_MODEL
+
 PICTURE_SIDE = 512
-TEXT_WIDTH = 576
-TEXT_LAYER_COUNT = 30
-KEY_HEAD_COUNT = 3
 HEAD_WIDTH = 64
+TEXT_SHAPES = {VISION_MODEL: (576, 30, 3), LARGE_VISION_MODEL: (960, 32, 5)}
+"""Width, layers, and heads for keys."""
+YES_BIAS = {VISION_MODEL: 0.0, LARGE_VISION_MODEL: 1.0}
+"""How far each leans to "yes", as a logit. Checks use the same thresholds for both."""
 MAX_POSITIONS = 256
 """Tokens of a picture, a question and its answer together."""
 WORD_NETWORK = "words.onnx"

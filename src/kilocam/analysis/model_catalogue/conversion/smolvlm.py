@@ -1,4 +1,4 @@
-"""SmolVLM-256M as three networks with 7 bits: for a picture, the text around it, and the next word.
+"""SmolVLM as three networks with 7 bits: for a picture, the text around it, and the next word.
 
 The first is a SigLIP transformer for one tile, whose 1024 patches become 64 tokens. The second is a
 Llama transformer. Of its last layer it has only the rows for "yes" and "no". The third is that
@@ -14,11 +14,9 @@ import tokenizers
 
 from kilocam.analysis.enrichments.vision_language.types import (
     HEAD_WIDTH,
-    KEY_HEAD_COUNT,
     MAX_POSITIONS,
     PICTURE_SIDE,
-    TEXT_LAYER_COUNT,
-    TEXT_WIDTH,
+    TEXT_SHAPES,
     WORD_NETWORK,
 )
 from kilocam.analysis.model_catalogue.conversion.layout import ModelLayout
@@ -36,14 +34,6 @@ from kilocam.analysis.models.manifest import VISION_RUNTIME
 INPUT = (1, 3, PICTURE_SIDE, PICTURE_SIDE)
 MERGED_SIDE = 4
 """So many patches in each direction become one token."""
-SHAPE = LlamaShape(
-    layer_count=TEXT_LAYER_COUNT,
-    head_count=TEXT_WIDTH // HEAD_WIDTH,
-    key_head_count=KEY_HEAD_COUNT,
-    head_width=HEAD_WIDTH,
-    rope_base=100_000.0,
-    max_positions=MAX_POSITIONS,
-)
 _ANSWERS = (" Yes", " yes", " No", " no")
 
 
@@ -61,18 +51,32 @@ def convert(sources: Sequence[Path], folder: Path) -> ModelLayout:
     return ModelLayout(file=f"{folder.name}/picture.onnx", runtime=VISION_RUNTIME, input=INPUT)
 
 
+def text_shape(weights: SafetensorsFile) -> LlamaShape:
+    """That of the model with these weights."""
+    width = weights.shape("lm_head.weight")[1]
+    _, layer_count, key_head_count = next(e for e in TEXT_SHAPES.values() if e[0] == width)
+    return LlamaShape(
+        layer_count=layer_count,
+        head_count=width // HEAD_WIDTH,
+        key_head_count=key_head_count,
+        head_width=HEAD_WIDTH,
+        rope_base=100_000.0,
+        max_positions=MAX_POSITIONS,
+    )
+
+
 def _write_text_network(weights: SafetensorsFile, file: Path, answers: Sequence[int]) -> None:
     """It reads words and then tokens of a picture.
 
     The first output has the probabilities of `answers`: a row for yes, a row for no.
     """
     graph, name = OnnxGraph(file), "model.text_model"
-    layers = LlamaLayers(graph, weights, name, SHAPE)
+    layers = LlamaLayers(graph, weights, name, text_shape(weights))
     words = graph.look_up("ids", weights, f"{name}.embed_tokens.weight")
     last = layers.add(graph.node("Concat", words, "picture", axis=1), np.array([-1]))
     head = np.concatenate([weights.rows("lm_head.weight", each, 1) for each in answers])
     shares = graph.reshape(graph.node("Softmax", graph.node("MatMul", last, head.T)), 2, -1)
-    picture: GraphInput = ("picture", np.float32, (1, "tokens", TEXT_WIDTH))
+    picture: GraphInput = ("picture", np.float32, (1, "tokens", head.shape[1]))
     outputs = {"answers": shares, **layers.outputs(), "state": last}
     graph.save("ids", np.int64, (1, "words"), outputs, [picture, *layers.inputs()])
 
@@ -80,7 +84,7 @@ def _write_text_network(weights: SafetensorsFile, file: Path, answers: Sequence[
 def _write_word_network(weights: SafetensorsFile, file: Path) -> None:
     graph = OnnxGraph(file)
     logits = graph.score_words("state", weights, "lm_head.weight")
-    graph.save("state", np.float32, (1, 1, TEXT_WIDTH), {"logits": logits})
+    graph.save("state", np.float32, (1, 1, weights.shape("lm_head.weight")[1]), {"logits": logits})
 
 
 class _PictureNetwork:

@@ -33,10 +33,11 @@ from kilocam.ask.plan import TEXT_CLASSES
 from kilocam.ask.public_results import MAX_TURNS, Statement, ToolResult, Turn
 from kilocam.ask.reads.local_reads import Answer, CallerReads, LocalReads, ReadPurpose, UseReads
 from kilocam.ask.tools import ToolOutput
+from kilocam.ask.types import SummarySection
 from kilocam.core import format_time
 from kilocam.core.languages import ENGLISH, parse_language, use_language
 from kilocam.core.types.api_model import ApiModel, Moment
-from kilocam.events.reports.story.public_story import StoryOut, story_out
+from kilocam.events.reports.story.public_story import IncidentLineOut, StoryOut, line_out, story_out
 from kilocam.events.search.back_translation import translate_back
 from kilocam.fleet import Role
 from kilocam.fleet.access import Caller, Problem, Reach
@@ -131,13 +132,18 @@ class SectionOut(ApiModel):
     """One part of a summary."""
 
     kind: Annotated[
-        str, Field(description="`gaps`, `unusual`, `alerts`, `speech`, `totals` or `incidents`.")
+        str,
+        Field(
+            description="`important`, `incidents`, `routine`, `unusual`, `alerts`, `speech`, "
+            "`totals` or `gaps`."
+        ),
     ]
     text: str
     event_ids: Annotated[list[str], Field(description="Its citations.")]
     stories: Annotated[
         tuple[StoryOut, ...], Field(description="The incidents with which `text` ends.")
     ] = ()
+    lines: Annotated[tuple[IncidentLineOut, ...], Field(description="The same, in parts.")] = ()
 
 
 class CurrentPictureOut(ApiModel):
@@ -418,20 +424,23 @@ def _out(given: AskIn, reply: Reply, steps: list[Step], zone: tzinfo) -> AskOut:
         unchecked=reply.unchecked,
         missing_model=reply.missing_model,
         unknown_things=reply.unknown_things,
-        sections=tuple(
-            SectionOut(
-                kind=each.kind,
-                text=each.text,
-                event_ids=[e.id for e in each.events],
-                stories=tuple(map(story_out, each.stories)),
-            )
-            for each in reply.sections
-        ),
+        sections=tuple(_section(each, reply.language) for each in reply.sections),
         pictures=tuple(map(_picture, reply.pictures)),
         statements=reply.statements,
         results=reply.results,
         history=(*given.history, reply.as_turn(given.question))[-MAX_TURNS:],
     )
+
+
+def _section(section: SummarySection, language: str) -> SectionOut:
+    with use_language(language):
+        return SectionOut(
+            kind=section.kind,
+            text=section.text,
+            event_ids=[each.id for each in section.events],
+            stories=tuple(map(story_out, section.stories)),
+            lines=tuple(line_out(e.event, e.story, e.importance) for e in section.lines),
+        )
 
 
 def _shown_words(reply: Reply) -> tuple[str, ...]:

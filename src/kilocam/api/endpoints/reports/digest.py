@@ -10,7 +10,8 @@ from pydantic import BeforeValidator, Field, WithJsonSchema
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.typed_times import ZoneOf
 from kilocam.ask.reads.local_reads import CallerReads
-from kilocam.core import format_time
+from kilocam.core import format_time, now_us
+from kilocam.core.languages import current_language, use_language
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events import Event
 from kilocam.events.public_event import EventOut, event_out
@@ -20,12 +21,17 @@ from kilocam.events.reports.digest.daily_digest import (
     Digest,
     DigestAnomaly,
 )
+from kilocam.events.reports.story.facts import StoryFacts
+from kilocam.events.reports.story.importance import judge_importance, rank_event
+from kilocam.events.reports.story.public_story import IncidentLineOut, StoryLanguage, line_out
+from kilocam.events.reports.story.sentences import tell_story
 from kilocam.events.search.silent_regions import describe_silent_regions
 from kilocam.fleet import Role
 from kilocam.fleet.access import Caller
 
 MAX_CAMERAS = 50
 """Largest number in each list; the totals include all cameras."""
+_MAX_LINES = 10
 _DAY = re.compile(r"\d{4}-\d\d-\d\d")
 
 
@@ -47,6 +53,7 @@ class DigestIn(ApiModel):
         Day | None,
         Field(description="Day in the site's time zone, such as 2026-12-18. Default: yesterday."),
     ] = None
+    language: StoryLanguage = ""
 
 
 class UnusualOut(ApiModel):
@@ -139,6 +146,10 @@ class DigestOut(RegionalAnswer):
             "fewer than 3."
         ),
     ]
+    incidents: Annotated[
+        tuple[IncidentLineOut, ...],
+        Field(description="Up to ten that matter most, the most important one first."),
+    ] = ()
     events: int
     classes: list[ClassCount]
     cameras: Annotated[list[CameraCount], Field(description="The 50 cameras with most events.")]
@@ -156,7 +167,7 @@ class DigestEndpoints(EndpointSet):
 
     @endpoint(
         name="show_digest",
-        summary="Get the digest of a day: what was unusual, totals, gaps.",
+        summary="Get the digest of a day: what matters most, what was unusual, totals, gaps.",
         method="GET",
         path="/v1/digest",
         needs=Role.VIEWER,
@@ -169,7 +180,20 @@ class DigestEndpoints(EndpointSet):
         digest = await self._reads.run(caller, lambda reads: reads.digest(day, zone, ()))
         shown = [each.event for each in digest.unusual if each.event is not None]
         names = {each.id: each.name for each in await self._sources.fleet.camera_names(tenant)}
-        return _digest_out(digest, await self._sources.cameras.redact_events(caller, shown), names)
+        out = _digest_out(digest, await self._sources.cameras.redact_events(caller, shown), names)
+        top = await self._sources.cameras.redact_results(caller, digest.top)
+        with use_language(given.language or current_language()):
+            lines = tuple(
+                line_out(
+                    each.event,
+                    tell_story(StoryFacts(events=(each.event,), path=each.path), now_us()),
+                    judge_importance(each.event, each.path, zone),
+                )
+                for each in sorted(top, key=lambda e: rank_event(e.event, e.path, zone))[
+                    :_MAX_LINES
+                ]
+            )
+        return out.model_copy(update={"incidents": lines})
 
 
 def _digest_out(digest: Digest, visible: Sequence[Event], names: Mapping[str, str]) -> DigestOut:

@@ -1,7 +1,8 @@
 """Endpoints on incidents: lists, counts, the calendar, and marks that a team shares."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import date, datetime, timedelta, tzinfo
+from uuid import UUID
 from zoneinfo import ZoneInfo
 
 from kilocam.api.catalogue import EndpointSet, endpoint
@@ -17,14 +18,15 @@ from kilocam.events.reports.digest.anomalies import describe_anomaly
 from kilocam.events.reports.review.notes import BlindTime
 from kilocam.events.reports.review.types import LEFT_OUT, IncidentCard
 from kilocam.events.reports.story.facts import StoryFacts
-from kilocam.events.reports.story.public_story import story_out
+from kilocam.events.reports.story.importance import judge_incident
+from kilocam.events.reports.story.public_story import description_out, importance_out, story_out
 from kilocam.events.reports.story.sentences import tell_story
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access import Caller, Reach
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.sites.regions.camera_split import refuse_if_silent
-from kilocam.sites.review.calls import ReviewScope, UnusualIncident, redact_card
+from kilocam.sites.review.calls import EventIncidents, ReviewScope, UnusualIncident, redact_card
 from kilocam.sites.review.incidents import Incidents, IncidentScope
 
 _MAX_MISSING = 50
@@ -54,7 +56,8 @@ class IncidentEndpoints(EndpointSet):
         page, as_of = await self._incidents.page(caller, scope, given.cursor, given.limit)
         return schemas.IncidentList(
             items=[
-                await self._card_out(caller, scope, each, given.language) for each in page.items
+                await self._card_out(caller, scope.names, each, given.language)
+                for each in page.items
             ],
             next_cursor=page.next_cursor,
             as_of=as_of,
@@ -109,7 +112,7 @@ class IncidentEndpoints(EndpointSet):
 
     @endpoint(
         name="get_review_notes",
-        summary="Get unusual incidents of one or two days, and what was not analysed.",
+        summary="Get what stands out in one or two days, and what was not analysed.",
         method="GET",
         path="/v1/incidents/notes",
         needs=Role.VIEWER,
@@ -117,19 +120,60 @@ class IncidentEndpoints(EndpointSet):
         takes_region=True,
     )
     async def notes(self, caller: Caller, given: schemas.IncidentStories) -> schemas.ReviewNotes:
-        """Unusual incidents, and times without analysis."""
+        """Important and unusual incidents, and times without analysis."""
         if given.days > _MAX_NOTE_DAYS:
             raise InvalidField("days", f"ask for at most {_MAX_NOTE_DAYS} days at once")
         scope = await self._scope(caller, given)
         notes = await self._incidents.notes(caller, scope)
         unusual, quieter = await self._unusual_out(caller, notes.unusual, scope, given.language)
+        cards = [
+            await self._card_out(caller, scope.names, e, given.language) for e in notes.important
+        ]
+        important = [each for each in cards if each.importance.is_important]
         return schemas.ReviewNotes(
+            important=tuple(
+                sorted(important, key=lambda e: (e.importance.points, e.start), reverse=True)
+            ),
             unusual=unusual,
             quieter=quieter,
             missing=_blind_times_out(notes.missing)[:_MAX_MISSING],
             missing_cameras=len({each.camera for each in notes.missing}),
             analysed=notes.is_analysed,
         )
+
+    @endpoint(
+        name="list_event_incidents",
+        summary="Get the incidents of some events, with their importance and descriptions.",
+        method="GET",
+        path="/v1/incidents/of-events",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+    )
+    async def of_events(
+        self, caller: Caller, given: schemas.ListEventIncidents
+    ) -> schemas.EventIncidentsOut:
+        """What is stored; no model is asked."""
+        try:
+            asked = EventIncidents(events=tuple(map(UUID, split_names(given.events))))
+        except ValueError:
+            raise InvalidField("events", "give up to 100 ids, separated by commas") from None
+        return await self._of_events(caller, asked, given.language)
+
+    @endpoint(
+        name="describe_incident",
+        summary="Get the incident of an event, and wait until a vision model has described it.",
+        method="POST",
+        path="/v1/incidents/descriptions",
+        needs=Role.VIEWER,
+        reach=Reach.PERMITTED,
+        repeats=True,
+    )
+    async def describe(
+        self, caller: Caller, given: schemas.DescribeIncident
+    ) -> schemas.EventIncidentsOut:
+        """Without a model, or if it has a description, the answer comes at once."""
+        asked = EventIncidents(events=(given.event,), describes=True)
+        return await self._of_events(caller, asked, given.language)
 
     @endpoint(
         name="mark_seen",
@@ -165,6 +209,14 @@ class IncidentEndpoints(EndpointSet):
         refuse_if_silent(caller, "the mark is taken back only elsewhere")
         return Nothing()
 
+    async def _of_events(
+        self, caller: Caller, asked: EventIncidents, language: str
+    ) -> schemas.EventIncidentsOut:
+        cards = await self._incidents.of_events(caller, asked)
+        names = {each.id: each.name for each in await self._cameras.camera_names(caller)}
+        shown = {id_: await self._card_out(caller, names, e, language) for id_, e in cards.items()}
+        return schemas.EventIncidentsOut(incidents=shown)
+
     async def _unusual_out(
         self, caller: Caller, found: Sequence[UnusualIncident], scope: IncidentScope, language: str
     ) -> tuple[list[schemas.IncidentCardOut], list[schemas.QuietTimeOut]]:
@@ -175,7 +227,7 @@ class IncidentEndpoints(EndpointSet):
             if each.card is None:
                 quieter.append(schemas.QuietTimeOut(start=format_time(each.day_us), what=reason))
             else:
-                shown = await self._card_out(caller, scope, each.card, language, reason)
+                shown = await self._card_out(caller, scope.names, each.card, language, reason)
                 cards.setdefault(shown.id, shown)
         return list(cards.values()), quieter
 
@@ -198,7 +250,7 @@ class IncidentEndpoints(EndpointSet):
     async def _card_out(
         self,
         caller: Caller,
-        scope: IncidentScope,
+        names: Mapping[str, str],
         card: IncidentCard,
         language: str,
         unusual: str = "",
@@ -206,7 +258,8 @@ class IncidentEndpoints(EndpointSet):
         card = await redact_card(self._cameras, caller, card)
         facts = card.story or StoryFacts(events=card.pictures)
         with use_language(language or current_language()):
-            story = tell_story(facts, now_us(), lambda id_: scope.names.get(id_) or id_)
+            story = tell_story(facts, now_us(), lambda id_: names.get(id_) or id_)
+            importance = importance_out(judge_incident(facts, self._users.zone(caller.tenant)))
         return schemas.IncidentCardOut(
             id="~".join(f"{e.camera}.{e.start_us}.{e.last_us - e.start_us}" for e in card.parts),
             start=format_time(card.parts[0].start_us),
@@ -225,6 +278,8 @@ class IncidentEndpoints(EndpointSet):
             unusual=unusual,
             story=story_out(story),
             recognised=tuple(map(event_out, facts.list_recognised())),
+            importance=importance,
+            description=description_out(facts.events[0]) if facts.events else None,
         )
 
 

@@ -12,7 +12,12 @@ from kilocam.api.endpoints.typed_times import check_zone_name
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events.public_event import EventOut
-from kilocam.events.reports.story.public_story import StoryLanguage, StoryOut
+from kilocam.events.reports.story.public_story import (
+    DescriptionOut,
+    ImportanceOut,
+    StoryLanguage,
+    StoryOut,
+)
 from kilocam.sites.regions.pages import positions_pattern
 
 _PART = r"[a-z0-9_-]{1,63}\.[0-9]{1,17}\.[0-9]{1,10}"
@@ -127,6 +132,30 @@ class IncidentCardOut(ApiModel):
         tuple[EventOut, ...],
         Field(description="The last event of each sound, state, parcel and face; five at most."),
     ] = ()
+    importance: ImportanceOut = ImportanceOut()
+    description: Annotated[
+        DescriptionOut | None, Field(description="Null: there is none yet, or masks hide it.")
+    ] = None
+
+
+class ListEventIncidents(ApiModel):
+    """Events to look up."""
+
+    events: Annotated[str, REPEATABLE, Field(description="Up to 100 ids, separated by commas.")]
+    language: StoryLanguage = ""
+
+
+class DescribeIncident(ApiModel):
+    """An event of the incident."""
+
+    event: UUID
+    language: StoryLanguage = ""
+
+
+class EventIncidentsOut(RegionalAnswer):
+    """Incidents by the ids of their events. Faults, signs and unknown things have none."""
+
+    incidents: dict[str, IncidentCardOut]
 
 
 class IncidentList(RegionalAnswer):
@@ -180,6 +209,9 @@ class QuietTimeOut(ApiModel):
 class ReviewNotes(RegionalAnswer):
     """What stands above a list of incidents."""
 
+    important: Annotated[
+        tuple[IncidentCardOut, ...], Field(description="The first matters most.")
+    ] = ()
     unusual: list[IncidentCardOut]
     quieter: list[QuietTimeOut]
     missing: Annotated[list[BlindTimeOut], Field(description="The 50 longest.")]

@@ -1,4 +1,4 @@
-"""The daily digest: anomalies, event counts and missing footage of one day.
+"""The daily digest: top incidents, anomalies, event counts and missing footage of one day.
 
 A day is a local calendar day, with 23 or 25 hours when clocks change. Events are counted over the
 day and the seven days before. Recording and analysis are summarised by hour from `window_count`. An
@@ -27,7 +27,8 @@ from kilocam.events.reports.digest.anomalies import (
     PartOfDay,
     find_anomalies,
 )
-from kilocam.events.reports.story.facts import NO_PATH, ObjectPath, load_paths
+from kilocam.events.reports.digest.top_incidents import load_top_incidents
+from kilocam.events.reports.story.facts import NO_PATH, EventWithPath, ObjectPath, load_paths
 from kilocam.events.search.clock_times import local_time_us
 from kilocam.events.store.erased_times import load_erasure_version
 from kilocam.events.store.event_counts import PartCounts, load_event_counts
@@ -121,6 +122,8 @@ class Digest:
     """Recording and analysis by camera, those with most missing first."""
     silent_regions: tuple[str, ...] = ()
     """They did not answer, so their cameras are not in it."""
+    top: tuple[EventWithPath, ...] = ()
+    """The incidents that matter most, each by one event. Judge them again after redaction."""
 
 
 class DigestService:
@@ -207,6 +210,8 @@ class DigestService:
             # In a thread: a thousand cameras have tens of thousands of counts.
             found = await asyncio.to_thread(lambda: find_anomalies(_series(named, hours, unsought)))
             shown = await _shown(transaction, tenant, found[:MAX_ANOMALIES], bounds)
+            by_camera = _counted((camera, by_part) for (camera, _), by_part in seen.items())
+            top = await load_top_incidents(transaction, tenant, day, self._zone, dict(by_camera))
         compared = {part // _PARTS for parts in hours.values() for part in parts if part < _TODAY}
         return Digest(
             day=day,
@@ -217,7 +222,8 @@ class DigestService:
             unusual_more=len(found) - len(shown),
             compared=len(compared),
             classes=_counted((label, by_part) for (_, label), by_part in seen.items()),
-            cameras=_counted((camera, by_part) for (camera, _), by_part in seen.items()),
+            cameras=by_camera,
+            top=top,
             accounts=_accounts(account, expected, first_us, min(last_us, now_us)),
         )
 

@@ -1,6 +1,7 @@
 """The daily digest as an e-mail, in plain text and simple HTML without pictures."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime, tzinfo
 from email.message import EmailMessage
 from email.utils import localtime
@@ -8,24 +9,35 @@ from html import escape
 from typing import NamedTuple
 
 from kilocam.core import now_us
-from kilocam.core.languages import ENGLISH, use_language
+from kilocam.core.languages import ENGLISH, capitalise, use_language
 from kilocam.core.settings import MailSettings
+from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.events.reports.digest.anomalies import MIN_DAYS, describe_anomaly
 from kilocam.events.reports.digest.daily_digest import CameraDay, Digest, DigestAnomaly
+from kilocam.events.reports.story.facts import EventWithPath
+from kilocam.events.reports.story.importance import judge_importance, rank_event
 from kilocam.events.reports.story.public_story import link_to_moment
-from kilocam.events.reports.story.sentences import StoryClause, join_clauses, tell_in_message
+from kilocam.events.reports.story.sentences import (
+    StoryClause,
+    join_clauses,
+    split_description,
+    tell_in_message,
+)
 from kilocam.events.search.silent_regions import describe_silent_regions
+from kilocam.events.weak_classes import told_label
 
 _MOST = 12
 """Maximum number of lines in a list."""
+_MAX_OTHERS = 6
 
 
 class _StoryLine(NamedTuple):
     text: str
     story: Sequence[StoryClause]
+    notes: Sequence[str] = ()
 
     def __str__(self) -> str:
-        return f"{self.text}. {join_clauses(self.story)}"
+        return " ".join([f"{self.text}.", join_clauses(self.story), *self.notes])
 
 
 _Line = str | _StoryLine
@@ -39,12 +51,14 @@ def write_digest_email(
 
     With `public_url`, each clause of a story links to its moment.
     """
-    sections = _sections(digest, zone, names)
+    with use_language(ENGLISH):
+        important, others = _list_incidents(digest, zone, names)
+        sections = [*important, *others, *_sections(digest, zone, names)]
     day = f"{digest.day:%A, %d %B %Y}"
     message = EmailMessage()
     message["From"] = mail.sender
     message["To"] = ", ".join(mail.to)
-    message["Subject"] = f"Cameras on {digest.day:%A}: {_gist(digest)}"
+    message["Subject"] = f"Cameras on {digest.day:%A}: {_gist(digest, important)}"
     message["Date"] = localtime()
     # The same id each time, so that mail programs recognise duplicates.
     domain = mail.sender.rpartition("@")[2]
@@ -55,9 +69,43 @@ def write_digest_email(
     return message
 
 
-def _gist(digest: Digest) -> str:
+def _list_incidents(
+    digest: Digest, zone: tzinfo, names: Mapping[str, str]
+) -> tuple[list[EmailSection], list[EmailSection]]:
+    """The important ones by rank, and some others in order of time; each as one section or none."""
+    ranked = sorted(digest.top, key=lambda each: rank_event(each.event, each.path, zone))
+    important = [e for e in ranked if judge_importance(e.event, e.path, zone).is_important]
+    others = [e for e in ranked if e not in important and told_label(e.event) in SEEN_LABELS]
+    others = sorted(others[:_MAX_OTHERS], key=lambda each: each.event.start_us)
+    first, second = (
+        [(title, [_incident(each, zone, names) for each in found[:_MOST]])] if found else []
+        for title, found in (("Important", important), ("Also", others))
+    )
+    return [*first], [*second]
+
+
+def _incident(found: EventWithPath, zone: tzinfo, names: Mapping[str, str]) -> _Line:
+    """A face counts for its rank, but the e-mail does not tell of it."""
+    event = found.event
+    story = tell_in_message(event, found.path, now_us())
+    story = story or [
+        StoryClause(f"{capitalise(event.sound or event.label)}.", event, event.start_us)
+    ]
+    reasons = judge_importance(replace(event, face=""), found.path, zone).describe()
+    reading = split_description(event.description)[1]
+    notes = (
+        reading and f'A model\'s reading: "{reading}"',
+        reasons and f"Why: {'; '.join(reasons)}.",
+    )
+    place = f"{_clock(event.start_us, zone)[:5]}, {names.get(event.camera) or event.camera}"
+    return _StoryLine(place, story, [str(each) for each in notes if each])
+
+
+def _gist(digest: Digest, important: Sequence[EmailSection]) -> str:
     many = len(digest.unusual) + digest.unusual_more
     events = _counted(sum(count for _, count in digest.classes), "event")
+    if important and not digest.silent_regions:
+        return f"{len(important[0][1])} important, {f'{many} unusual, ' if many else ''}{events}"
     if digest.silent_regions:
         unusual = f"{many} unusual, " if many else ""
         return f"at least {unusual}{events}; {', '.join(digest.silent_regions)} did not answer"
@@ -106,8 +154,7 @@ def _shown(shown: DigestAnomaly, zone: tzinfo, names: Mapping[str, str]) -> _Lin
     if shown.event is None:
         return text
     text += f" (best seen at {_clock(shown.event.best_us, zone)})"
-    with use_language(ENGLISH):  # as the rest of the e-mail
-        story = tell_in_message(shown.event, shown.path, now_us())
+    story = tell_in_message(shown.event, shown.path, now_us())
     return _StoryLine(text, story) if story else text
 
 
@@ -138,13 +185,15 @@ def _html(day: str, sections: Sequence[EmailSection], public_url: str) -> str:
 
 
 def _html_item(line: _Line, public_url: str) -> str:
-    if isinstance(line, str) or not public_url:
-        return f"<li>{escape(str(line))}</li>"
+    if isinstance(line, str):
+        return f"<li>{escape(line)}</li>"
     links = []
     for each in line.story:
         url = public_url + link_to_moment(each.event.camera, each.at_us, each.event.id)
-        links.append(f'<a href="{escape(url)}">{escape(each.text)}</a>')
-    return f"<li>{escape(line.text)}. {' '.join(links)}</li>"
+        text = escape(each.text)
+        links.append(f'<a href="{escape(url)}">{text}</a>' if public_url else text)
+    notes = "".join(f"<br><i>{escape(each)}</i>" for each in line.notes)
+    return f"<li>{escape(line.text)}. {' '.join(links)}{notes}</li>"
 
 
 def _more(counts: Sequence[object]) -> str:

@@ -41,6 +41,24 @@ from unnest($2::text[], $3::text[], $4::timestamptz[], $5::timestamptz[]) with o
     order by score desc, start limit 1
   ) event;
 
+-- name: may_matter
+-- Up to $5 events of each camera ($2) that began from $3 until $4, without the classes $6. Those come
+-- first that importance is likely to favour: night lasts until $7 and from $8, and $9 are alarming.
+with alerted as materialized (
+  select event from notification where tenant = $1 and at >= $3 and at < $4
+  union select event::text from alert where tenant = $1 and start >= $3 and start < $4
+)
+select e.* from unnest($2::text[]) asked (of_camera), lateral (
+  select {{event_columns}},
+    4 * (sound = any($9::text[]))::int + (id::text in (select event from alerted))::int
+      + (face = 'stranger' or state = 'taken')::int + case when class <> 'person' then 0
+        else (start < $7 or start >= $8)::int + (ends - start >= interval '10 s')::int end as signs
+  from event
+  where tenant = $1 and camera = of_camera and start >= $3 and start < $4 and class <> all($6::text[])
+    and {{is_activity}} and (class = 'person' or not still)
+  order by signs desc, description <> '' desc, ends - start desc limit $5
+) e;
+
 -- name: claim
 -- Claims the sending of a day's digest; returns a row unless it was sent or another process has the
 -- claim.

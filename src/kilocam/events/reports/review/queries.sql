@@ -22,9 +22,11 @@ group by camera, is_seen, date_bin('1 minute', start, 'epoch') order by camera, 
 -- For each range and class of the seen or unseen ($13) events: their number, the most at one time,
 -- and the best. A camera's own detections (see `core.ids`) may show the same objects again.
 -- What passes is better than what is parked, but of people the surest is the best, also at rest.
--- Further rows without a rank have the last event of each sound, state and face.
+-- A described event stays the best. The columns `moved_*` leave out parked things.
+-- Further rows without a rank have the last event of each sound, state and face, and the longest stay.
 with found as materialized (
   select number, id, class, start, ends, zones, seen_by, substr(id::text, 15, 9) as source, clarity,
+    class = 'person' or not still as has_moved, described_by <> '' as is_described,
     concat(sound, state_box, state, nullif(face, 'not_seen'), person_id) as recognised,
     case when (box->>2)::float8 >= 1 and (box->>3)::float8 >= 1 then 0
       else 4 * (over = ends)::int + 2 * (class = 'person')::int + (not still)::int
@@ -32,10 +34,14 @@ with found as materialized (
   from {{in_ranges}}, lateral (select power(score, 4) * sqrt(abs((box->>3)::float8)) as clarity) c
   where (seen_by is not null) = ($13::bool[])[number]
 ), peaks as (
-  select number, class, max(present) as at_once from (
-    select number, class,
-      sum(step) over (partition by number, class, source = '8b1c-a5e8' order by at, step) as present
+  select number, class, max(present) as at_once, max(moving) as moved_at_once,
+    count(*) filter (where has_moved) / 2 as moved_events,
+    min(at) filter (where has_moved) as moved_from_us, max(at) filter (where has_moved) as moved_to_us
+  from (
+    select number, class, has_moved, at, sum(step) over so_far as present,
+      sum(step * has_moved::int) over so_far as moving
     from found, lateral (values (start, 1), (greatest(ends, start + interval '1 microsecond'), -1)) edge (at, step)
+    window so_far as (partition by number, class, source = '8b1c-a5e8' order by at, step)
   ) running group by number, class
 ), zoned as (
   select number, array_agg(distinct zone) as zones from found, unnest(zones) zone group by number
@@ -43,14 +49,19 @@ with found as materialized (
   select distinct on (number, class) number, class, id, start, seen_by,
     max(rank) over of_class as rank, count(*) over of_class as events
   from found window of_class as (partition by number, class)
-  order by number, class, case when class = 'person' and found.rank > 0 then clarity else found.rank end desc, id
+  order by number, class, is_described desc,
+    case when class = 'person' and found.rank > 0 then clarity else found.rank end desc, id
 ), chosen as (
   select * from best union all (
     select distinct on (number, class, recognised) number, class, id, start, seen_by, null::float8, 0
     from found where recognised <> '' order by number, class, recognised, start desc
+  ) union all (
+    select distinct on (number) number, class, id, start, seen_by, null::float8, 0
+    from found where class = 'person' order by number, ends - start desc, id
   )
 )
-select number, rank, seen_by, events, at_once, coalesce(zoned.zones, '{}') as all_zones, shown.*
+select number, rank, seen_by, events, at_once, moved_at_once, moved_events, moved_from_us, moved_to_us,
+  coalesce(zoned.zones, '{}') as all_zones, shown.*
 from chosen join peaks using (number, class) left join zoned using (number)
   cross join lateral (
     select {{event_columns}} from event
@@ -106,6 +117,21 @@ from event e where {{named}};
 -- name: seen_events
 -- Who has seen each of some events.
 select id::text as id, {{seen_by}} as seen_by from event e where {{named}};
+
+-- name: starts
+-- The camera and the start of some events.
+select id::text as id, camera, start as start_us from event e where {{named}};
+
+-- name: undescribed
+-- One start for each camera and minute, among the last $4 changes since the transaction $2. They are of
+-- moving objects ($3) that no model has described. People come first, and $5 at most.
+select camera, min(start) as start_us from (
+  select camera, start, class, still, described_by from event
+  where tenant = $1 and changed >= $2 order by changed desc limit $4
+) e
+where described_by = '' and class = any($3::text[]) and class <> 'unknown' and (class = 'person' or not still)
+group by camera, date_bin('1 minute', start, 'epoch')
+order by bool_or(class = 'person') desc, 2 desc limit $5;
 
 -- name: drop_marks
 -- Takes back one request of an actor. It leaves a row without id and camera for `undone_marks`.

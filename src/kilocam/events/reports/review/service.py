@@ -1,13 +1,14 @@
 """Lists, counts and marks incidents. They are computed from events at each request."""
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain
 
 from kilocam.core import DAY_US, MINUTE_US, now_us
 from kilocam.core.cache import Cache
 from kilocam.core.database import Row, TenantDatabase, Transaction
+from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.events.columns import load_event_queries
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.reports.review.incident_scan import has_events, load_parts, scan_incidents
@@ -22,11 +23,11 @@ from kilocam.events.reports.review.types import (
     Selection,
 )
 from kilocam.events.reports.review.unseen_regions import EarlierScan
-from kilocam.events.reports.story.facts import NO_PATH, StoryFacts, load_paths
-from kilocam.events.search.incidents import STEP_US
+from kilocam.events.reports.story.facts import StoryFacts, load_paths
+from kilocam.events.reports.story.importance import add_paths, list_candidates, rank_subject
+from kilocam.events.search.incidents import CONTEXT_US, STEP_US
 from kilocam.events.transactions import custom_plan_transaction
 from kilocam.events.types import Event, event_from_row
-from kilocam.events.weak_classes import is_weak
 
 _EVENT_SQL = load_event_queries()
 _BLINDING_FAULTS = ("offline", "frozen", "black", "covered")
@@ -36,6 +37,8 @@ _PENDING_US = 5 * MINUTE_US
 """Later windows may still wait for analysis."""
 _MAX_SHORT_HOURS = 50
 """All their windows are read."""
+_MAX_CHANGES, _MAX_UNDESCRIBED = 5000, 100
+_ANY_ARRIVAL = 2**62
 _MAX_SCANS = 256
 _SCAN_LIFETIME_US = 5 * MINUTE_US
 """A zone that is applied to the past does not count as a change of its events."""
@@ -80,6 +83,58 @@ class ReviewService:
             return None
         others = (each for each in cards[0].pictures if each.camera != event.camera)
         return replace(cards[0], pictures=(event, *others))
+
+    async def cards_in(
+        self, selection: Selection, starts: Collection[tuple[str, int]]
+    ) -> list[IncidentCard]:
+        """The incidents of a selection that hold the events with these cameras and starts."""
+        ranges = [
+            CameraRange(each, at_us, at_us)
+            for camera, at_us in starts
+            for each in {camera, *selection.neighbours.get(camera, ())} & selection.cameras
+        ]
+        if not ranges:
+            return []
+        async with custom_plan_transaction(self._database, selection.tenant) as transaction:
+            parts = await load_parts(transaction, selection, ranges)
+            incidents, _ = join_neighbours(parts, selection.neighbours, len(parts))
+            holding = [e for e in incidents if any(p.includes(*at) for p in e for at in starts)]
+            return await _load_cards(transaction, selection, holding)
+
+    async def cards_at(
+        self, tenant: str, starts: Collection[tuple[str, int]]
+    ) -> list[IncidentCard]:
+        """The same without filters, and each of one camera."""
+        if not starts:
+            return []
+        cameras, times = zip(*starts, strict=True)
+        selection = Selection(
+            tenant=tenant,
+            cameras=frozenset(cameras),
+            from_us=min(times) - 2 * CONTEXT_US,
+            to_us=max(times) + 2 * CONTEXT_US,
+            as_of=_ANY_ARRIVAL,
+        )
+        return await self.cards_in(selection, starts)
+
+    async def cards_of_events(
+        self, tenant: str, events: Sequence[str], cameras: Sequence[str]
+    ) -> dict[str, IncidentCard]:
+        """The same by the ids of events, if they are of these cameras (empty: all)."""
+        named = events, earliest_row_us(events), cameras or None
+        async with custom_plan_transaction(self._database, tenant) as transaction:
+            rows = await transaction.fetch(SQL["starts"], tenant, *named)
+        starts = {row["id"]: (row["camera"], row["start_us"]) for row in rows}
+        cards = await self.cards_at(tenant, starts.values())
+        return {id_: e for id_, at in starts.items() for e in cards if e.parts[0].includes(*at)}
+
+    async def list_undescribed(self, tenant: str, since: int) -> tuple[set[tuple[str, int]], int]:
+        """Starts for `cards_at` among the objects that have changed, and the next `since`."""
+        async with custom_plan_transaction(self._database, tenant) as transaction:
+            present = await transaction.fetchval(_EVENT_SQL["now_at"])
+            limits = _MAX_CHANGES, _MAX_UNDESCRIBED
+            rows = await transaction.fetch(SQL["undescribed"], tenant, since, SEEN_LABELS, *limits)
+        return {(row["camera"], row["start_us"]) for row in rows}, present
 
     async def count(self, selection: Selection, limit: int) -> tuple[int, bool]:
         """The number of incidents up to a limit, and whether there are more."""
@@ -209,8 +264,7 @@ class ReviewService:
 
 
 def _holds(part: IncidentPart, event: Event) -> bool:
-    is_within = part.start_us <= event.start_us <= part.last_us
-    return part.camera == event.camera and event.label in part.labels and is_within
+    return part.includes(event.camera, event.start_us) and event.label in part.labels
 
 
 async def _load_cards(
@@ -228,22 +282,29 @@ async def _load_cards(
         tallies[parts[row["number"] - 1]].append(row)
     found = ((each, [row for part in each for row in tallies[part]]) for each in incidents)
     cards = [(_card(incident, rows), _story(rows, main)) for incident, rows in found if rows]
-    paths = await load_paths(transaction, selection.tenant, [e.events[0] for _, e in cards])
-    return [
-        replace(card, story=replace(story, path=paths.get(story.events[0].id, NO_PATH)))
-        for card, story in cards
-    ]
+    candidates = [event for _, story in cards for event in list_candidates(story)]
+    paths = await load_paths(transaction, selection.tenant, candidates)
+    return [replace(card, story=add_paths(story, paths)) for card, story in cards]
 
 
 def _story(rows: Sequence[Row], main: Event | None) -> StoryFacts:
-    """It is about `main`, or else about the best picture that is no weak detection."""
-    ranked = map(event_from_row, _by_rank(rows))
+    """It is about `main`, or else about people, or else about what has moved."""
+    ranked = _by_rank(rows)
     best = {(main.camera, main.label): main} if main else {}
-    for event in sorted(ranked, key=lambda each: (not each.shows_object, is_weak(each))):
-        best.setdefault((event.camera, event.label), event)
-    several = sorted({row["label"] for row in rows if row["at_once"] > 1})
     recognised = tuple(event_from_row(row) for row in rows if row["rank"] is None)
-    return StoryFacts(events=tuple(best.values()), several=tuple(several), recognised=recognised)
+    found = *map(event_from_row, ranked), *recognised
+    for event in sorted(found, key=lambda each: (rank_subject(each), not each.described_by)):
+        best.setdefault((event.camera, event.label), event)
+    first, *_ = events = tuple(best.values())
+    several = {row["label"]: row for row in ranked if row["moved_at_once"] > 1}
+    own = several.get(first.label)
+    return StoryFacts(
+        events=events,
+        several=tuple(sorted(several)),
+        pairs=tuple(label for label, row in several.items() if row["moved_events"] == 2),
+        length_us=own["moved_to_us"] - own["moved_from_us"] if own else 0,
+        recognised=recognised,
+    )
 
 
 def _by_rank(rows: Sequence[Row]) -> list[Row]:

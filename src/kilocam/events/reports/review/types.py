@@ -68,6 +68,10 @@ class IncidentPart:
         """Its place in a list."""
         return self.last_us, self.camera
 
+    def includes(self, camera: str, start_us: int) -> bool:
+        """Whether an event of a camera began within it."""
+        return camera == self.camera and self.start_us <= start_us <= self.last_us
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClassTally:

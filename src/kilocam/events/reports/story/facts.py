@@ -1,12 +1,13 @@
-"""The facts of a story: its events, where its main object came from, and what it crossed."""
+"""The facts of a story: its events, where its objects went, and what was around them."""
 
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.object_classes import KINDS, VEHICLE
 from kilocam.events.kinds.event_attributes import FACE_KNOWN, FACE_STRANGER
 from kilocam.events.kinds.sounds import ALARMING_SOUNDS
 from kilocam.events.search.ranking import fetch_events
@@ -22,7 +23,9 @@ _MAX_RECOGNISED = 5
 _NEAR_EDGE = 0.12
 """Pictures are analysed up to 2 s apart, so an object is seldom seen on the edge itself."""
 _MIN_MOVE = 0.1
-"""Both are shares of the picture."""
+_MIN_HEADING = 0.2
+"""All three are shares of the picture."""
+_MIN_GROWTH = 1.5
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -36,15 +39,46 @@ class PathHit:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Surroundings:
+    """What else is stored of an event's camera. "This hour" is two hours before and after."""
+
+    usual_count: int = 0
+    """Events of its class at this hour in the week before."""
+    watched_days: int = 0
+    """The days of that week on which this hour was analysed, and not too busy to be counted."""
+    other_days: int = 0
+    """Of a person: the days within a week, also later ones, with people at this hour."""
+    earlier_visits: int = 0
+    """Of people in its colours in the last two hours; 0 if most people had others."""
+    is_beside_vehicle: bool = False
+    has_alert: bool = False
+    is_identified: bool = False
+    """It has a face or a plate, whoever may see these."""
+    is_like_dismissed: bool = False
+    """A user has dismissed its class there within 30 days, at its place or at this hour."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class ObjectPath:
     """How an object moved. An edge is `left`, `right`, `top`, `bottom`, or empty if unknown."""
 
     first_edge: str = ""
     last_edge: str = ""
     hits: tuple[PathHit, ...] = ()
+    heading: str = ""
+    """`left`, `right`, `closer` or `away`; empty if it has stayed near its place."""
+    surroundings: Surroundings = Surroundings()
 
 
 NO_PATH = ObjectPath()
+
+
+@dataclass(frozen=True, slots=True)
+class EventWithPath:
+    """All that importance needs."""
+
+    event: Event
+    path: ObjectPath
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -59,6 +93,12 @@ class StoryFacts:
     """The classes of which two were in view at once. Others may be one object seen twice."""
     recognised: tuple[Event, ...] = ()
     """Further events with a sound, a state or a face."""
+    pairs: tuple[str, ...] = ()
+    """Those of `several` that have only two events."""
+    length_us: int = 0
+    """From the first to the last event of the main class."""
+    candidates: tuple[EventWithPath, ...] = ()
+    """The events that may decide its importance."""
 
     def list_recognised(self) -> list[Event]:
         """The last event of each sound, state and face, in order of time; five at most."""
@@ -93,16 +133,17 @@ class PathStore:
 async def load_paths(
     transaction: Transaction, tenant: str, events: Sequence[Event]
 ) -> dict[str, ObjectPath]:
-    """The paths of those events that are objects, by id; it takes two queries at most."""
-    objects = {each.id: each for each in events if each.shows_object}
-    if not objects:
+    """The paths of events by id; it takes three queries at most."""
+    by_id = {each.id: each for each in events}
+    if not by_id:
         return {}
-    wanted = ((e.id, e.camera, e.start_us, e.end_us) for e in objects.values())
+    wanted = ((e.id, e.camera, e.start_us, e.end_us) for e in by_id.values())
     ids, cameras, starts, ends = zip(*wanted, strict=True)
+    span = min(starts), max(ends)
     rows = await transaction.fetch(
-        _SQL["paths"], tenant, ids, cameras, starts, ends, _MAX_HITS, min(starts), max(ends)
+        _SQL["paths"], tenant, ids, cameras, starts, ends, _MAX_HITS, *span
     )
-    named = [(f"{objects[e['event']].camera}/{e['rule']}", e) for e in rows if e["rule"]]
+    named = [(f"{by_id[e['event']].camera}/{e['rule']}", e) for e in rows if e["rule"]]
     found = await list_documents(transaction, tenant, RuleTitle, [*dict(named)]) if named else []
     titles, hits = {each.id: each.title for each in found}, defaultdict[str, list[PathHit]](list)
     for key, row in named:
@@ -114,17 +155,36 @@ async def load_paths(
                 at_us=row["at_us"],
             )
         )
-    return {row["event"]: _path(objects[row["event"]], row, hits[row["event"]]) for row in rows}
+    paths = {row["event"]: _path(by_id[row["event"]], row, hits[row["event"]]) for row in rows}
+    vehicles = [VEHICLE, *KINDS[VEHICLE]]
+    for row in await transaction.fetch(_SQL["surroundings"], tenant, ids, starts, *span, vehicles):
+        id_ = (facts := dict(row)).pop("event")
+        paths[id_] = replace(paths[id_], surroundings=Surroundings(**facts))
+    return paths
 
 
 def _path(event: Event, row: Row, hits: Sequence[PathHit]) -> ObjectPath:
     first, last = row["first_box"], row["last_box"]
+    if not event.shows_object:
+        return NO_PATH
     boxes = [each for each in (first, event.box, last) if each]
     return ObjectPath(
         first_edge=find_edge(first, boxes) if first else "",
         last_edge=find_edge(last, boxes) if last and not event.still else "",
         hits=tuple(hits),
+        heading=find_heading(first, last) if first and last else "",
     )
+
+
+def find_heading(first: Box, last: Box) -> str:
+    """A box also grows when its object comes out from behind another, so its feet must move too."""
+    (x, y, w, h), (last_x, last_y, last_w, last_h) = first, last
+    across, down = last_x + last_w / 2 - x - w / 2, last_y + last_h - y - h
+    if abs(across) >= max(_MIN_HEADING, abs(down)):
+        return "right" if across > 0 else "left"
+    if down >= _MIN_MOVE and last_h >= _MIN_GROWTH * h:
+        return "closer"
+    return "away" if down <= -_MIN_MOVE and h >= _MIN_GROWTH * last_h else ""
 
 
 def find_edge(box: Box, others: Sequence[Box]) -> str:

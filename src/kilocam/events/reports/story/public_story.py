@@ -8,7 +8,10 @@ from pydantic import AfterValidator, Field
 from kilocam.core import format_time
 from kilocam.core.languages import parse_language
 from kilocam.core.types.api_model import ApiModel
-from kilocam.events.reports.story.sentences import StoryClause
+from kilocam.events.public_event import EventOut, event_out
+from kilocam.events.reports.story.importance import Importance
+from kilocam.events.reports.story.sentences import StoryClause, split_description
+from kilocam.events.types import Event
 
 _LEAD_US = 4_000_000
 
@@ -31,6 +34,55 @@ StoryOut = Annotated[
     tuple[ClauseOut, ...],
     Field(description="What happened, from stored facts. Join the texts with spaces."),
 ]
+
+
+class ImportanceOut(ApiModel):
+    """How much an incident matters."""
+
+    is_important: bool = False
+    points: Annotated[int, Field(description="For sorting: the sum of its reasons.")] = 0
+    reasons: Annotated[tuple[str, ...], Field(description="Plain facts, in words.")] = ()
+
+
+class DescriptionOut(ApiModel):
+    """A vision model's reading of some pictures of an incident, in English. It can be wrong."""
+
+    title: str
+    text: str
+    model: str
+
+
+class IncidentLineOut(ApiModel):
+    """An incident in a summary."""
+
+    event: Annotated[EventOut, Field(description="The one that its story is about.")]
+    story: StoryOut
+    importance: ImportanceOut
+    description: DescriptionOut | None
+
+
+def importance_out(importance: Importance) -> ImportanceOut:
+    """With the reasons in the current language."""
+    reasons = tuple(importance.describe())
+    return ImportanceOut(
+        is_important=importance.is_important, points=importance.points, reasons=reasons
+    )
+
+
+def description_out(event: Event) -> DescriptionOut | None:
+    """That of the incident whose story is about this event."""
+    title, text = split_description(event.description)
+    return DescriptionOut(title=title, text=text, model=event.described_by) if text else None
+
+
+def line_out(event: Event, story: Sequence[StoryClause], importance: Importance) -> IncidentLineOut:
+    """In the current language."""
+    return IncidentLineOut(
+        event=event_out(event),
+        story=story_out(story),
+        importance=importance_out(importance),
+        description=description_out(event),
+    )
 
 
 def story_out(clauses: Sequence[StoryClause]) -> StoryOut:

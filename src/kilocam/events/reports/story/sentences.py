@@ -19,25 +19,32 @@ from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.event_attributes import DELIVERED, FACE_STRANGER
 from kilocam.events.public_event import describe_plate
 from kilocam.events.reports.story.facts import ObjectPath, StoryFacts
+from kilocam.events.reports.story.importance import is_parked_thing
 from kilocam.events.search.query_parser import class_noun
 from kilocam.events.types import Event
-from kilocam.events.weak_classes import is_unsure, is_weak
+from kilocam.events.weak_classes import told_label
 
+MAX_TITLE_LENGTH = 60
 _MAX_OTHERS = 3
 _GONE_US = 15 * SECOND_US
 """An object that was seen more recently may still be there."""
 _ARRIVALS = {
-    "left": translatable("{one} came from the left"),
-    "right": translatable("{one} came from the right"),
-    "top": translatable("{one} came from the top of the picture"),
-    "bottom": translatable("{one} came from the bottom of the picture"),
+    "left": translatable("came from the left"),
+    "right": translatable("came from the right"),
+    "top": translatable("came from the top of the picture"),
+    "bottom": translatable("came from the bottom of the picture"),
 }
-_SEEN = translatable("{one} was seen")
+_HEADINGS = {
+    "left": translatable("moved to the left"),
+    "right": translatable("moved to the right"),
+    "closer": translatable("came closer"),
+    "away": translatable("moved away"),
+}
 _DEPARTURES = {
-    "left": translatable("left the picture on the left"),
-    "right": translatable("left the picture on the right"),
-    "top": translatable("left the picture at the top"),
-    "bottom": translatable("left the picture at the bottom"),
+    "left": translatable("went off to the left"),
+    "right": translatable("went off to the right"),
+    "top": translatable("went off at the top"),
+    "bottom": translatable("went off at the bottom"),
 }
 _HITS = {
     "left_to_right": translatable("went in through {rule}"),
@@ -64,16 +71,12 @@ def tell_story(
     """Three sentences at most; the events must be as the reader may see them."""
     if not facts.events:
         return []
-    main = facts.events[0]
     others = _join(_tell_others(facts, name_camera))
     recognised = (StoryClause(_tell_recognised(e), e, e.start_us) for e in facts.list_recognised())
     heard = _join(sorted([*_tell_heard(facts.events), *recognised], key=lambda each: each.at_us))
     if others and heard:
         others[-1] = replace(others[-1], text=f"{others[-1].text};")
-    sentences = [others + heard]
-    if main.shows_object:
-        stay = [*_tell_stay(main, facts.path, now_us)]
-        sentences[:0] = _join([*_tell_arrival(main, facts.path)]), _join(stay)
+    sentences = [*_tell_main(facts, now_us), others + heard]
     return [clause for each in sentences if each for clause in _as_sentence(each)]
 
 
@@ -83,53 +86,81 @@ def tell_in_message(event: Event, path: ObjectPath, now_us: int) -> list[StoryCl
     return tell_story(facts, now_us) if event.shows_object else []
 
 
+def split_description(description: str) -> tuple[str, str]:
+    """The title and the sentences of an incident's description; a caption has no title."""
+    title, _, text = description.partition(": ")
+    return (title, text) if text and len(title) <= MAX_TITLE_LENGTH else ("", description)
+
+
 def join_clauses(clauses: Sequence[StoryClause]) -> str:
     """A story as plain text."""
     return " ".join(each.text for each in clauses)
 
 
-def _tell_arrival(main: Event, path: ObjectPath) -> Iterator[StoryClause]:
-    text = translate(_ARRIVALS.get(path.first_edge, _SEEN), one=_name_one(main))
-    yield StoryClause(text, main, main.start_us)
-    for hit in path.hits:
-        if words := _HITS.get(hit.direction or hit.kind):
-            yield StoryClause(translate(words, rule=quote(hit.title)), main, hit.at_us)
+def name_subject(facts: StoryFacts) -> str:
+    """Such as "a person in blue", "two people", or "something" if the class is doubtful."""
+    main = facts.events[0]
+    if not told_label(main):
+        return translate("something")
+    return _name_many(main, facts) if main.label in facts.several else _name_one(main)
 
 
-def _tell_stay(main: Event, path: ObjectPath, now_us: int) -> Iterator[StoryClause]:
-    length_us = main.end_us - main.start_us
-    thing = translate("object") if main.is_unknown_thing else _noun(main.label)
-    is_gone = now_us - main.end_us > _GONE_US
-    if length_us >= SECOND_US:
-        text = translate(
-            "the {thing} was in view for {length}"
-            if is_gone
-            else "the {thing} has been in view for {length} so far",
-            thing=thing,
-            length=format_length(length_us, zeros=False),
-        )
-        yield StoryClause(text, main, main.best_us)
-    elif is_gone:
-        text = translate("the {thing} was in view for a moment", thing=thing)
-        yield StoryClause(text, main, main.best_us)
+def is_scenery(event: Event, path: ObjectPath) -> bool:
+    """Whether it is a thing that has only stood there."""
+    return is_parked_thing(event) and not (path.heading or path.hits)
+
+
+def _tell_main(facts: StoryFacts, now_us: int) -> Iterator[list[StoryClause]]:
+    """Who, from where, across what, how long, and to where."""
+    main, path = facts.events[0], facts.path
+    if not main.shows_object or is_scenery(main, path):
+        return
+    is_gone, label = now_us - main.end_us > _GONE_US, told_label(main)
+    way = [(translate(_ARRIVALS[e]), main.start_us) for e in _ARRIVALS if e == path.first_edge]
+    way += [
+        (translate(words, rule=quote(hit.title)), hit.at_us)
+        for hit in path.hits
+        if (words := _HITS.get(hit.direction or hit.kind))
+    ]
     if is_gone and path.last_edge in _DEPARTURES:
-        yield StoryClause(translate(_DEPARTURES[path.last_edge]), main, main.end_us)
+        end = [(translate(_DEPARTURES[path.last_edge]), main.end_us)]
+    else:
+        end = [(translate(_HEADINGS[e]), main.best_us) for e in _HEADINGS if e == path.heading]
+    subject = name_subject(facts)
+    if label and main.label in facts.several:
+        length = format_length(max(facts.length_us, main.end_us - main.start_us), zeros=False)
+        text = translate("{things} were in view for {length}", things=subject, length=length)
+        yield [StoryClause(text, main, main.best_us)]
+        subject = translate("one of the {things}", things=_noun(label, 2))
+    else:
+        way.append((_tell_stay(main, is_gone=is_gone), main.best_us))
+    if clauses := [StoryClause(text, main, at_us) for text, at_us in (*way, *end)]:
+        yield _join([replace(clauses[0], text=f"{subject} {clauses[0].text}"), *clauses[1:]])
+
+
+def _tell_stay(event: Event, *, is_gone: bool) -> str:
+    if (length_us := event.end_us - event.start_us) < SECOND_US:
+        return translate("was in view for a moment" if is_gone else "is in view")
+    return translate(
+        "was in view for {length}" if is_gone else "has been in view for {length}",
+        length=format_length(length_us, zeros=False),
+    )
 
 
 def _tell_others(facts: StoryFacts, name_camera: Callable[[str], str]) -> list[StoryClause]:
-    main, clauses = facts.events[0], list[StoryClause]()
-    for each in sorted((e for e in facts.events if e.shows_object), key=is_weak):
-        if each.label not in facts.several:
-            text = "" if each is main else _name_one(each)
-        elif each is main:
-            text = translate("other {things}", things=_noun(each.label, 2))
-        else:
-            text = _doubt(_noun(each.label, 2), each)
+    """Parked and doubtful things are left out."""
+    (main, *others), clauses = facts.events, list[StoryClause]()
+    named = {(main.camera, told_label(main))}
+    for each in others:
+        key = each.camera, told_label(each)
+        if not (each.shows_object and key[1]) or is_parked_thing(each) or key in named:
+            continue
+        named.add(key)
+        text = _name_many(each, facts) if each.label in facts.several else _name_one(each)
         if each.camera != main.camera:
             text = translate("{what} at {camera}", what=text, camera=name_camera(each.camera))
-        if text:
-            text = text if clauses else translate("also seen: {what}", what=text)
-            clauses.append(StoryClause(text, each, each.best_us))
+        text = text if clauses else translate("also seen: {what}", what=text)
+        clauses.append(StoryClause(text, each, each.best_us))
     return clauses[:_MAX_OTHERS]
 
 
@@ -168,13 +199,17 @@ def _noun(label: str, count: int = 1) -> NounPhrase:
 
 
 def _name_one(event: Event) -> str:
-    thing = add_colours(_noun(event.label), event.colours, worn=event.label == "person")
+    """Only its main colour: the second one is often that of the background."""
+    thing = add_colours(_noun(told_label(event)), event.colours[:1], worn=event.label == "person")
     text = translate("an {thing}" if thing[0] in "aeiou" else "a {thing}", thing=thing)
-    return _doubt(f"{text} {describe_plate(event)}".rstrip(), event)
+    return f"{text} {describe_plate(event)}".rstrip()
 
 
-def _doubt(text: str, event: Event) -> str:
-    return translate("{what} (unsure)", what=text) if is_unsure(event) else text
+def _name_many(event: Event, facts: StoryFacts) -> str:
+    """One object can make several events, so only a pair is counted."""
+    things = _noun(told_label(event), 2)
+    is_pair = event.label in facts.pairs
+    return translate("two {things}" if is_pair else "several {things}", things=things)
 
 
 def _join(clauses: Sequence[StoryClause]) -> list[StoryClause]:

@@ -211,12 +211,6 @@ def show_enrichment_metrics(child: RoleProcess, runner: EnrichmentRunner) -> Non
         audio_counts,
     )
     metrics.watch_counters(
-        "describing",
-        "Captions: events by result, and CPU time for their pictures.",
-        ("what",),
-        partial(counts, "captions"),
-    )
-    metrics.watch_counters(
         "likeness",
         "Embeddings: pictures of objects by result, and CPU time.",
         ("what",),

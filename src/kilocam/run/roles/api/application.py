@@ -12,6 +12,7 @@ from kilocam.alerts.notifications import NotificationService
 from kilocam.alerts.outputs import OutputStatusReader
 from kilocam.alerts.outputs.output_editor import OutputEditor
 from kilocam.analysis.machine_models.model_manager import ModelManager
+from kilocam.analysis.models.manifest import models_directory, vision_model_name
 from kilocam.api import Catalogue
 from kilocam.api.app import WebApp
 from kilocam.api.catalogue import EndpointSet
@@ -36,7 +37,7 @@ from kilocam.api.endpoints.system.models import ModelCatalogueEndpoints
 from kilocam.api.https.listener import HttpsListener
 from kilocam.core import SystemClock
 from kilocam.core.metrics import Metrics
-from kilocam.events.kinds.model_states import VISION_MODEL
+from kilocam.events.reports.descriptions.service import IncidentDescriber
 from kilocam.fleet import AddressCipher
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.recording.evidence import ClipFiles
@@ -76,6 +77,7 @@ class ApiApplication:
     site_people: SitePeople
     site_erasures: SiteErasures
     erasures: ErasureSteps
+    describer: IncidentDescriber
 
 
 async def build_application(
@@ -158,6 +160,7 @@ async def build_application(
         site_people,
         site_erasures,
         erasures,
+        questions.describer,
     )
 
 
@@ -169,7 +172,7 @@ async def _open_models(wiring: ApiWiring) -> ModelManager:
     if server.is_first:
         manager.keep_orders(is_shared=installation.is_shared)
         if installation.settings.llm.is_local:
-            manager.require(VISION_MODEL)
+            manager.require(vision_model_name(models_directory()))
     return manager
 
 

@@ -46,7 +46,6 @@ from kilocam.events.cases.exports import Exports
 from kilocam.events.corrections.store import CorrectionStore
 from kilocam.events.reevaluation.apply_rule import RuleEvaluation
 from kilocam.events.reevaluation.past_states import PastStates
-from kilocam.events.reports.digest.digest_cache import DigestCache
 from kilocam.events.reports.review.notes import ReviewDigests
 from kilocam.events.reports.review.service import ReviewService
 from kilocam.events.reports.timeline.event_timeline import EventTimeline
@@ -98,7 +97,7 @@ def event_endpoints(
         backfill := BackfillEndpoints(backfills, cameras),
         OperationStateEndpoints(stores.operations, backfill),
         DigestEndpoints(reads, zone_of),
-        *_review_endpoints(stores, questions.sources.digests),
+        *_review_endpoints(stores, questions),
         *_state_box_endpoints(stores, questions.workers),
         RuleEndpoints(fleet, hits, cameras),
         ApplyRuleEndpoints(RuleEvaluation(fleet, hits, stores.operations)),
@@ -113,12 +112,18 @@ def event_endpoints(
     )
 
 
-def _review_endpoints(stores: ApiStores, digests: DigestCache) -> Sequence[EndpointSet]:
+def _review_endpoints(stores: ApiStores, questions: Questions) -> Sequence[EndpointSet]:
     database, fleet, cameras = stores.database, stores.fleet, stores.cameras
     corrections = CorrectionStore(database, load_camera_rules)
-    review, notes = ReviewService(database), ReviewDigests(digests)
+    review, notes = ReviewService(database), ReviewDigests(questions.sources.digests)
     calls = RegionalReview(
-        review, fleet, cameras, stores.users, digests=notes, regions=stores.regions
+        review,
+        fleet,
+        cameras,
+        stores.users,
+        digests=notes,
+        regions=stores.regions,
+        describer=questions.describer,
     )
     incidents = Incidents(calls, review, fleet, cameras, stores.regions)
     return (

@@ -31,6 +31,7 @@ from kilocam.run.installation.installation import API_NAME, Installation
 from kilocam.run.installation.machine_erasures import catch_up_with_erasures
 from kilocam.run.installation.message_schemas import create_bus
 from kilocam.run.roles.api.application import build_application
+from kilocam.run.roles.api.describing import describe_in_idle_time, watch_descriptions
 from kilocam.run.roles.api.known_people import watch_central_link
 from kilocam.run.roles.api.notifying import regional_digest_mailer
 from kilocam.run.roles.api.server import ApiServer, copy_remaining_clips
@@ -103,6 +104,7 @@ async def main(child: RoleProcess) -> None:
         server = replace(shared.server if shared else ApiServer(), bus=bus)
         metrics = child.metrics("api")
         application = await build_application(installation, stores, metrics, stack, server)
+        watch_descriptions(child.metrics("analyse"), application.describer)
         work = [
             stores.masks.run(lambda: _load_masks(stores.fleet)),
             stores.users.run(),
@@ -123,6 +125,7 @@ async def main(child: RoleProcess) -> None:
         ]
         if is_first:  # it has the machine's vision model
             work.append(application.alerts.run())
+            work.append(describe_in_idle_time(installation, stores, application.describer))
             work.append(report_stray_clips(installation.data.evidence, stores.fleet.documents))
             edge, path = installation.settings.edge, installation.data.tunnel_socket
             await stack.enter_async_context(serve_tunnel_socket(application.app, edge, path))

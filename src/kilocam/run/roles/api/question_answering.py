@@ -3,14 +3,20 @@
 import logging
 from collections.abc import AsyncIterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any
 
 from kilocam.analysis.enrichments.language.types import LanguageTask
 from kilocam.analysis.errors import AnalysisError
 from kilocam.analysis.models.manifest import is_installed, models_directory
-from kilocam.analysis.on_demand.model_worker import IDLE_S, ModelWorker, call_worker, share_worker
+from kilocam.analysis.on_demand.model_worker import (
+    AWAITED,
+    IDLE_S,
+    ModelWorker,
+    call_worker,
+    share_worker,
+)
 from kilocam.ask import AskService, ConnectedModel, RewordingModel
 from kilocam.ask.service import MODEL_TIMEOUT_S
 from kilocam.core.llm import LlmError, LlmFailure, TextPrompt, llm_endpoint
@@ -33,7 +39,11 @@ class LocalLanguageModel:
     ) -> None:
         self._directory, self._memory_bytes, self._socket = directory, memory_bytes, socket
         self.worker = ModelWorker[LanguageTask, str](
-            LANGUAGE_MODEL, "language", directory, idle_s, _MAX_WORKER_BYTES
+            lambda: LANGUAGE_MODEL,
+            "language",
+            directory,
+            idle_s,
+            replace(AWAITED, max_rss_bytes=_MAX_WORKER_BYTES),
         )
 
     def name(self) -> str:

@@ -20,11 +20,13 @@ from kilocam.events import (
 )
 from kilocam.events.reports.charts.caller_charts import CallerCharts
 from kilocam.events.reports.charts.service import ChartService
+from kilocam.events.reports.descriptions.service import IncidentDescriber
 from kilocam.events.reports.digest.daily_digest import DigestService
 from kilocam.events.reports.digest.digest_cache import DigestCache
 from kilocam.events.reports.story.facts import PathStore
 from kilocam.fleet import load_camera_rules
 from kilocam.fleet.access import Caller
+from kilocam.run.roles.api.describing import open_describer
 from kilocam.run.roles.api.notifying import Notifying
 from kilocam.run.roles.api.picture_searches import picture_searches
 from kilocam.run.roles.api.question_answering import question_service
@@ -41,6 +43,7 @@ class Questions:
     workers: EmbeddingWorkers
     models: ModelEndpoints
     asking: AskEndpoints
+    describer: IncidentDescriber
 
 
 async def open_questions(
@@ -91,4 +94,5 @@ async def open_questions(
         list_problems,
     )
     asking = AskEndpoints(answers, reads, request_rules, stores.users.zone)
-    return Questions(reads, sources, workers, models, asking)
+    describer = await open_describer(wiring, pictures.built_in)
+    return Questions(reads, sources, workers, models, asking, describer)

@@ -85,7 +85,7 @@ class NewsReader:
         shared: dict[object, SharedMatch] = {}
         for match in matches:
             event = shown.get((match.event.id, match.event.plate_match))
-            if event and may_know(match.condition, match.event, event):
+            if event and may_know(match.condition, match.event, event, match.detail):
                 key = event.id, event.plate_match, match.at_us, match.key, *match.detail.items()
                 if key not in shared:
                     shared[key] = SharedMatch(match_occurrence(replace(match, event=event)), [])

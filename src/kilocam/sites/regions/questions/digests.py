@@ -81,8 +81,9 @@ class SharedDigests:
             for e in digest.accounts
             if caller.principal.sees(e.camera) and e.camera not in foreign
         ]
+        top = await self._cameras.redact_results(caller, digest.top)
         return _RegionDigest(
-            replace(digest, unusual=tuple(unusual), accounts=tuple(accounts)), is_stored
+            replace(digest, unusual=tuple(unusual), accounts=tuple(accounts), top=top), is_stored
         )
 
 
@@ -97,6 +98,7 @@ def _merge_digests(parts: Sequence[Digest]) -> Digest:
         parts[0],
         unusual=tuple(unusual[:MAX_ANOMALIES]),
         unusual_more=len(unusual[MAX_ANOMALIES:]) + sum(each.unusual_more for each in parts),
+        top=tuple(each for part in parts for each in part.top),
         compared=max(each.compared for each in parts),
         classes=add_counts(each.classes for each in parts),
         cameras=add_counts(each.cameras for each in parts),

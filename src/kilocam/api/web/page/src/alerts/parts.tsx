@@ -153,8 +153,8 @@ export const PARTS: Part[] = [
   {
     names: ["classes", "any_event"],
     Fields: fields.ObjectFields,
-    say: (_, { classes, any_event, words, phrases }) =>
-      nameClasses(classes) || (any_event || words?.length || phrases?.length ? t("Any event") : t("Any object")),
+    say: (_, { classes, any_event, important, words, phrases }) =>
+      nameClasses(classes) || (any_event || important || words?.length || phrases?.length ? t("Any event") : t("Any object")),
   },
   ...RECOGNISED,
   {
@@ -200,7 +200,7 @@ export const PARTS: Part[] = [
     say: (sentence, { plate }) => (plate === "*" ? t("{0} with any plate", sentence) : t("{0} with the plate {1}", sentence, plate)),
   },
   {
-    ...input("words", t("Words"), { type: "lines", read: lines, hint: t("Spoken, written or in a caption. One in each line.") }),
+    ...input("words", t("Words"), { type: "lines", read: lines, hint: t("Spoken, written or in a description. One in each line.") }),
     start: keepClasses("other"),
     say: (sentence, { words }) => t("{0} with the words {1}", sentence, quoted(words)),
   },
@@ -239,6 +239,14 @@ export const PARTS: Part[] = [
     ...input("min_seconds", t("Shortest stay in seconds"), { type: "number", min: 0, read: Number }),
     start: () => ({ min_seconds: 60 }),
     say: (sentence, { min_seconds = 0 }) => t("{0} for at least {1}", sentence, formatSeconds(min_seconds)),
+  },
+  {
+    names: ["important"],
+    label: t("Only important things"),
+    triggers: ["event"],
+    start: () => ({ important: true }),
+    Fields: () => <p class="dim">{t("Such as a person at night, a stranger, a long stay at a door or a car, or breaking glass.")}</p>,
+    say: (sentence) => t("{0}, only if important", sentence),
   },
   {
     names: ["absence"],

@@ -10,7 +10,7 @@ import { formatWhen } from "../format";
 import { MissingModel } from "./MissingModel";
 import { CurrentPictureOut, Plan, SectionOut } from "../operations";
 import { PlanChips } from "./PlanChips";
-import { Story } from "../review/Story";
+import { IncidentLines } from "../review/Reading";
 import { divideAnswer } from "./answerText";
 import { useCameraName } from "../session";
 import { AnswerState, isFromModel, isOpen } from "./conversation";
@@ -24,6 +24,7 @@ const PICTURE_WIDTH = 960;
 type Props = {
   answer: AnswerState;
   isEarlier?: boolean; // a later question has followed, so this one cannot be changed
+  opensFirst?: boolean; // the first incident of a summary counts as opened
   stop: () => void;
   askPlan: (plan?: Plan) => void; // without a plan, the sentence is asked again
   askQuestion: (words: string) => void;
@@ -104,7 +105,7 @@ export function AnswerView(given: Props) {
   );
 }
 
-function CitedFootage({ answer: { reply, cards }, showCard, sections, isPreview }: Props & { sections: SectionOut[]; isPreview: boolean }) {
+function CitedFootage({ answer: { reply, cards }, showCard, sections, isPreview, opensFirst }: Props & { sections: SectionOut[]; isPreview: boolean }) {
   const wall = (shown: Card[], place: string) =>
     !!shown.length && <div class="event-cards">{shown.map((card) => showCard(card, place))}</div>;
   return (
@@ -116,13 +117,11 @@ function CitedFootage({ answer: { reply, cards }, showCard, sections, isPreview 
           ))}
         </div>
       )}
-      {sections.map(({ kind, text, event_ids: ids, stories = [] }) => (
+      {sections.map(({ kind, text, event_ids: ids, lines = [] }, at) => (
         <section key={kind} data-testid="summary-section" data-kind={kind}>
           {text && <p lang={reply!.language}>{text}</p>}
-          {stories.map((clauses, at) => (
-            <Story key={at} clauses={clauses} lang={reply!.language} />
-          ))}
-          {wall([...new Set(ids)].flatMap((id) => cards.filter((card) => card.id === id)), kind)}
+          <IncidentLines {...{ lines }} lang={reply!.language} opensFirst={opensFirst && !at} />
+          {!lines.length && wall([...new Set(ids)].flatMap((id) => cards.filter((card) => card.id === id)), kind)}
         </section>
       ))}
       {isPreview && !!cards.length && <h2>{t("What it would have found yesterday")}</h2>}

@@ -14,10 +14,15 @@ export function divideAnswer({ answer, headline = "", doubt = "", sections = [],
   const rest = without(answer, [headline, doubt, ...sections.map(({ text }) => without(text, [headline, doubt]))]);
   const ownText = ({ text, stories = [] }: SectionOut) =>
     without(text, [headline, ...stories.map((story) => story.map((clause) => clause.text).join(" "))]);
+  // Totals count parked cars too, so they fold away once incidents say more.
+  const folded = sections.filter(({ kind }) => kind === "totals" && sections.some(({ lines }) => lines?.length));
   return {
     headline: headline || rest,
     doubt: sections.some(({ text }) => text.includes(doubt)) ? "" : doubt,
-    details: headline && rest,
-    sections: sections.map((each) => ({ ...each, text: ownText(each) })).filter((each) => each.text || each.event_ids.length),
+    details: headline && [...folded.map(ownText), rest].join(" ").trim(),
+    sections: sections
+      .filter((each) => !folded.includes(each))
+      .map((each) => ({ ...each, text: ownText(each) }))
+      .filter((each) => each.text || each.event_ids.length),
   };
 }

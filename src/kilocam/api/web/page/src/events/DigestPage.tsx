@@ -1,4 +1,4 @@
-// One day of the site: what was unusual, how much was seen, which cameras have something missing.
+// One day of the site: what matters most, what was unusual, how much was seen, which cameras have something missing.
 import { CalendarOff } from "lucide-preact";
 import { useState } from "preact/hooks";
 import { api } from "../api";
@@ -7,6 +7,7 @@ import { DigestOut, EventOut, MissingOut } from "../operations";
 import { EmptyState } from "../ui/EmptyState";
 import { EventCard, card } from "./EventCard";
 import { HourChart } from "../charts/HourChart";
+import { IncidentLines } from "../review/Reading";
 import { NO_FILTERS, addressOf } from "../charts/filters";
 import { classFamily, classIcon, countClass } from "../ui/classes";
 import { formatDay, formatMinute } from "../format";
@@ -14,8 +15,6 @@ import { useCameraName } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { language, t } from "../i18n";
 import "./day.css";
-
-const BUSIEST_CAMERAS = 4;
 
 const named = (day: string): string =>
   new Date(Date.parse(day)).toLocaleDateString(language, {
@@ -44,7 +43,7 @@ export function DigestPage({ day }: { day: string }) {
 }
 
 function Summary({ day }: { day: string }) {
-  const { data: shown, trouble } = useLoad(() => api("show_digest", { day }));
+  const { data: shown, trouble } = useLoad(() => api("show_digest", { day, language }));
   const [playing, play] = useState("");
   if (!shown) return trouble ? <NoSummary {...{ day, trouble }} /> : <p class="note">{t("Loading…")}</p>;
   return (
@@ -62,8 +61,9 @@ function Summary({ day }: { day: string }) {
         })}
         {!shown.whole && <span class="dim">{t("so far")}</span>}
       </div>
+      {!!shown.incidents?.length && <h2>{t("What matters most")}</h2>}
+      <IncidentLines lines={shown.incidents ?? []} />
       <Unusual {...{ shown, playing, play }} />
-      <BusiestCameras {...{ shown, playing, play }} />
       <h2>{t("By hour")}</h2>
       <HourChart filters={{ ...NO_FILTERS, day }} />
       <MissingFootage {...shown.coverage} unknown={describeUnknown(shown)} />
@@ -125,26 +125,6 @@ function Unusual({ shown, ...player }: Listed) {
       <Pictures items={unusual} {...player} />
       <ul>{unusual.map(({ what, event }) => !event && <li key={what}>{what}</li>)}</ul>
       {!!more && <p class="dim">{t("{0} more", more)}</p>}
-    </>
-  );
-}
-
-/** Each with the clearest of its last events. */
-function BusiestCameras({ shown: { cameras, from, to }, ...player }: Listed) {
-  const { data: items = [] } = useLoad(() =>
-    Promise.all(
-      cameras.slice(0, BUSIEST_CAMERAS).map(async ({ camera, events }) => {
-        const { items } = await api("list_events", { camera, from, to });
-        const [event] = items.filter(({ source }) => source !== "health").sort((a, b) => b.score - a.score);
-        return { event, what: t("Events of this camera: {0}", events.toLocaleString(language)) };
-      }),
-    ),
-  );
-  if (!cameras.length) return null;
-  return (
-    <>
-      <h2>{t("Busiest cameras")}</h2>
-      <Pictures {...{ items, ...player }} />
     </>
   );
 }

@@ -60,6 +60,7 @@ export function FilmSummary({ player: { id, jumps }, film }: { player: Player; f
       <AnswerView
         answer={wanted.words ? answer : { ...answer, plan: undefined, cards: [] }}
         askPlan={(plan) => want({ ...(plan ? { ...wanted, plan } : inputOf(wanted.words)), replaces: true })}
+        opensFirst
         {...{ askQuestion: ask, showCard, stop }}
       />
     ),

@@ -13,7 +13,8 @@ import { formatDay, formatMinute, formatWhen } from "../format";
 import { IconButton } from "../ui/IconButton";
 import { Loaded, useLoad } from "../ui/useLoad";
 import { NotChecked } from "../events/PictureMatches";
-import { EventOut, NotificationOut } from "../operations";
+import { EventOut, IncidentCardOut, NotificationOut } from "../operations";
+import { Reading } from "../review/Reading";
 import { Trouble } from "../ui/Form";
 import { useCameraName, useShared } from "../session";
 import { titleZone } from "../rules/useZoneTitle";
@@ -21,6 +22,8 @@ import { useDrawnRules } from "../alerts/places";
 import { t } from "../i18n";
 
 const NEWEST_MS = 1000;
+const DESCRIBED_MS = 20_000; // a description follows its message
+const MAX_DESCRIBED = 30;
 const LEAD_MS = 4000;
 const FIRST_COUNT = 6; // on a phone the alerts come after the messages
 
@@ -56,6 +59,8 @@ export function Inbox({ inbox }: { inbox: Loaded<NotificationOut[]> }) {
   const shown = messages.filter((each, n) => showsAll || n < FIRST_COUNT || !each.acknowledged);
   const cameras = shown.filter(({ detail }) => detail?.rule).map(({ camera }) => camera);
   const drawn = useDrawnRules({ cameras }, !!cameras.length);
+  const events = shown.flatMap(({ event_id, problem_kind }) => (event_id && !problem_kind ? [event_id] : [])).slice(0, MAX_DESCRIBED).join();
+  const { data: incidents } = useLoad(async () => (events ? (await api("list_event_incidents", { events })).incidents : {}), [events], DESCRIBED_MS);
   const ruleOf = ({ detail, camera }: NotificationOut) => titleZone(drawn, detail?.rule ?? "", [camera]);
   return (
     <div class="form">
@@ -78,7 +83,7 @@ export function Inbox({ inbox }: { inbox: Loaded<NotificationOut[]> }) {
       )}
       <ul class="alert-cards">
         {shown.map((each) => (
-          <Message key={each.id} {...each} rule={ruleOf(each)} markSeen={markSeen([each.id])} />
+          <Message key={each.id} {...each} rule={ruleOf(each)} incident={incidents?.[each.event_id]} markSeen={markSeen([each.id])} />
         ))}
       </ul>
       {shown.length < messages.length && (
@@ -88,7 +93,7 @@ export function Inbox({ inbox }: { inbox: Loaded<NotificationOut[]> }) {
   );
 }
 
-function Message({ markSeen, rule, ...message }: NotificationOut & { rule: string; markSeen: () => void }) {
+function Message({ markSeen, rule, incident, ...message }: NotificationOut & { rule: string; incident?: IncidentCardOut; markSeen: () => void }) {
   const { rule_name, problem_kind, camera, event_id, count, acknowledged, problem, not_checked, detail } = message;
   const nameOf = useCameraName();
   const { frame, event } = useEventInSight(event_id);
@@ -110,6 +115,7 @@ function Message({ markSeen, rule, ...message }: NotificationOut & { rule: strin
           <small>
             {rule_name} {not_checked && <NotChecked />}
           </small>
+          <Reading description={incident?.description} />
           {problem && <span class="trouble">{problem}</span>}
         </span>
       </a>

@@ -15,6 +15,7 @@ import { CameraFaults } from "./CameraFaults";
 import { EventPanel } from "./EventPanel";
 import { FetchFromSite } from "./FetchFromSite";
 import { WhyPanel } from "./objects/WhyPanel";
+import { OpenedIncident } from "../review/Reading";
 import { OtherCameras } from "./OtherCameras";
 import { PlayerBar } from "./PlayerBar";
 import { PlayerHeader } from "./PlayerHeader";
@@ -63,6 +64,7 @@ export function CameraPage({ id, query, listed, silentSince }: Props) {
           <CameraControls id={id} isMasked={rules.rules.some((rule) => rule.kind === "mask")} />
         )}
         {query.has("film") && player.film && <LastImport camera={id} from={player.film.from} />}
+        <OpenedIncident event={player.event} />
         <EventPanel player={player} />
       </div>
       <div class="player-below">

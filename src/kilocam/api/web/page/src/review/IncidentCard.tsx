@@ -7,6 +7,8 @@ import { FaceLabel } from "../people/FaceLabel";
 import { IconButton } from "../ui/IconButton";
 import { IncidentEvents, canFollow, incidentLink, playerLink } from "./IncidentEvents";
 import { PlateLabel } from "../events/PlateLabel";
+import { Reading, Reasons } from "./Reading";
+import { isImportant } from "./useIncidents";
 import { Scope } from "./filters";
 import { Story } from "./Story";
 import { classFamily, classIcon, className, countClass } from "../ui/classes";
@@ -61,7 +63,7 @@ export function IncidentCard(given: Given) {
   const what = describeContent(card);
   return (
     <article
-      class={`card incident ${seen ? "seen" : ""} ${card.unusual ? "unusual" : ""}`}
+      class={`card incident ${seen ? "seen" : ""} ${card.unusual ? "unusual" : ""} ${isImportant(card) ? "important" : ""}`}
       data-testid="incident"
       onClick={({ target }) => (target as Element).closest("a") && leave()}
     >
@@ -79,7 +81,7 @@ export function IncidentCard(given: Given) {
         <span class="incident-facts">
           <span>
             <b>
-              {card.unusual && `${formatDate(Date.parse(card.start))}, `}
+              {(card.unusual || isImportant(card)) && `${formatDate(Date.parse(card.start))}, `}
               {describeTime(card)}
             </b>{" "}
             <span class="incident-classes">
@@ -89,6 +91,8 @@ export function IncidentCard(given: Given) {
           <span class="dim">{place}</span>
           {best!.plate && <PlateLabel {...best!} />}
           {best!.face === "not_seen" && card.classes.every(({ events }) => events === 1) && <FaceLabel {...best!} />}
+          <Reading description={card.description} />
+          <Reasons importance={card.importance} />
           {card.unusual && (
             <small class="reason">
               <Sparkles aria-hidden="true" /> {card.unusual}

@@ -7,7 +7,7 @@ import { Filters, NO_FILTERS, isNarrowed, linkToReview, readFilters } from "./fi
 import { IconButton } from "../ui/IconButton";
 import { IncidentCard } from "./IncidentCard";
 import { IncidentCardOut, IncidentCount } from "../operations";
-import { Listing, cardsOf, useIncidents } from "./useIncidents";
+import { Listing, cardsOf, isImportant, useIncidents } from "./useIncidents";
 import { Notes } from "./Notes";
 import { announce, attempt } from "../ui/Dialog";
 import { api } from "../api";
@@ -26,7 +26,7 @@ const DAY_MS = 86_400_000;
 function bySection(cards: IncidentCardOut[]): [string, IncidentCardOut[]][] {
   const sections = new Map<string, IncidentCardOut[]>();
   for (const card of cards) {
-    const title = card.unusual ? t("Unusual") : formatDate(Date.parse(card.start));
+    const title = isImportant(card) ? t("Important") : card.unusual ? t("Unusual") : formatDate(Date.parse(card.start));
     sections.set(title, [...(sections.get(title) ?? []), card]);
   }
   return [...sections];

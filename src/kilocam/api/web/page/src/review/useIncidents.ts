@@ -104,8 +104,12 @@ export function useIncidents(filters: Filters) {
   return { listing, trouble, reload, showMore, remember: () => void (left = listing) };
 }
 
-/** Unusual incidents first, and each only once. */
+export const isImportant = (card: IncidentCardOut): boolean => !!card.importance?.is_important;
+
+/** Important incidents first, then unusual ones, and each only once. */
 export function cardsOf({ notes, items }: Listing): IncidentCardOut[] {
-  const unusual = typeof notes === "object" ? notes.unusual : [];
-  return [...unusual, ...items.filter(({ id }) => !unusual.some((each) => each.id === id))];
+  const { important = [], unusual = [] } = typeof notes === "object" ? notes : {};
+  const all = [...unusual, ...items, ...important].filter(({ id }, at, cards) => cards.findIndex((each) => each.id === id) === at);
+  const points = (card: IncidentCardOut) => (isImportant(card) ? card.importance!.points! : 0);
+  return all.sort((a, b) => points(b) - points(a));
 }

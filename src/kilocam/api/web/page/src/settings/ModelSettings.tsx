@@ -32,6 +32,7 @@ export const PURPOSES: Record<string, string> = {
   "siglip2-base": t("Searches by description, and finds the same person on other cameras."),
   faces: t("Tells enrolled people from strangers, at the cameras that you choose."),
   "smolvlm-256m": t("Checks pictures for questions and alerts, such as a worker without a helmet."),
+  "smolvlm2-500m": t("Describes incidents, and checks pictures in place of smolvlm-256m."),
   [LANGUAGE_MODEL]: t("A language model: reads questions that are put in unusual words."),
   "whisper-base": t("Transcribes speech, and recognises speech in other languages."),
   "whisper-tiny": t("Transcribes speech in half the time of whisper-base, with more mistakes."),

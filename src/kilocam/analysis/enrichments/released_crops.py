@@ -1,4 +1,4 @@
-"""Cuts an object out of a picture, as JPEG. Runs in a worker process."""
+"""Cuts an object out of a picture for `released.Describing`, as JPEG. Runs in a worker process."""
 
 import time
 from dataclasses import dataclass

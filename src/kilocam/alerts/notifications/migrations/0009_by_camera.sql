@@ -1,0 +1,2 @@
+-- Importance asks whether an event has caused a notification.
+create index on notification (tenant, camera, at);

@@ -1,1 +1,0 @@
-"""Captions: a vision-language model describes new events."""

@@ -1,0 +1,2 @@
+-- Importance asks whether an event has fired an alert.
+create index on alert (tenant, event);

@@ -1,0 +1,233 @@
+"""Describes incidents: in idle time by importance, and at once if somebody opens one.
+
+The description is stored with the incident's main event, so search, masks, erasure and retention
+treat it as a part of that event. The queue is in memory; after a start, the last changes fill it.
+"""
+
+import asyncio
+import logging
+import math
+import time
+from collections import Counter, defaultdict
+from collections.abc import Awaitable, Callable, Collection
+from dataclasses import dataclass, field
+from datetime import UTC, datetime, tzinfo
+
+from kilocam.core import HOUR_US, CameraKey, EventSource, RetryDelay, now_us, skip_partial_outage
+from kilocam.core.background import share_calls
+from kilocam.core.cache import Cache
+from kilocam.core.llm import LlmError
+from kilocam.core.types.geometry import Box
+from kilocam.events.kinds.analysis_results import CaptionReservation
+from kilocam.events.kinds.model_states import LARGE_VISION_MODEL
+from kilocam.events.reports.descriptions.looks import IncidentLook
+from kilocam.events.reports.review.service import ReviewService
+from kilocam.events.reports.review.types import IncidentCard
+from kilocam.events.reports.story.facts import StoryFacts
+from kilocam.events.reports.story.importance import judge_incident, rank_subject
+from kilocam.events.reports.story.sentences import is_scenery
+from kilocam.events.search.event_queries import EventQueries
+from kilocam.events.search.incidents import QUIET_US, STEP_US
+from kilocam.events.store.enrichments import EnrichmentStore
+from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.visual_search.picture_checks.interfaces import VisionModel
+from kilocam.events.weak_classes import told_label
+from kilocam.fleet import Principal, Role
+from kilocam.fleet.access import Caller
+from kilocam.fleet.linked_sites import SiteDirectory
+from kilocam.media.codecs import ObjectCrop
+from kilocam.recording.playback import Playback, PlaybackError, masked_view
+
+_log = logging.getLogger(__name__)
+_POLL_S, _POLL_PER_TENANT_S = 5.0, 0.05
+_MAX_WAITING = 100
+"""Incidents of a tenant. The least important ones are dropped, until somebody opens them."""
+_MAX_SKIPPED = 10_000
+_ROUTINE_SHARE, _OLD_SHARE = 0.8, 0.5
+"""Of the daily limit. The rest stays for important incidents, and for those that are opened."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DescribingModels:
+    """`awaited` and `idle` are the built-in model in two workers."""
+
+    awaited: VisionModel
+    idle: VisionModel
+    connected: VisionModel | None
+    per_day: int
+    """For the connected model. 0 switches all descriptions off."""
+    rest: float = 0.0
+    """Pause after a description in idle time, as a multiple of its time."""
+
+    @property
+    def has_built_in(self) -> bool:
+        """The smaller built-in model invents too much."""
+        return self.awaited.name() == LARGE_VISION_MODEL
+
+    @property
+    def has_any(self) -> bool:
+        """Whether one of them can describe now."""
+        sees = self.connected is not None and not self.connected.is_blind
+        return self.per_day > 0 and (sees or self.has_built_in)
+
+
+@dataclass(eq=False, kw_only=True)
+class IncidentDescriber:
+    """`counts` has `asked` for each look of a model, and how incidents have ended.
+
+    That is `described`, `nothing`, `needless`, `over_budget`, `unreadable`, `gone` or `failed_…`.
+    """
+
+    models: DescribingModels
+    review: ReviewService
+    events: EventQueries
+    store: EnrichmentStore
+    cameras: CameraLookup
+    playback: Playback
+    sites: SiteDirectory
+    zone_of: Callable[[str], tzinfo]
+    counts: Counter[str] = field(default_factory=Counter)
+
+    def __post_init__(self) -> None:
+        self._since: dict[str, int] = {}
+        self._waiting = defaultdict[str, set[tuple[str, int]]](set)
+        self._skipped = Cache[str, bool](_MAX_SKIPPED)
+        """Events that are not tried again soon; true if one may be when it is opened."""
+        self._describe = share_calls(self._describe_once)
+
+    async def run(self, list_tenants: Callable[[], Awaitable[Collection[str]]]) -> None:
+        """Work until cancelled. Tenants take turns."""
+
+        async def work() -> None:
+            while self.models.has_any:
+                tenants, has_worked = await list_tenants(), False
+                for tenant in tenants:
+                    with skip_partial_outage():
+                        has_worked |= await self.describe_next(tenant)
+                if not has_worked:
+                    await asyncio.sleep(_POLL_PER_TENANT_S * len(tenants))
+                    return
+                retry.succeeded()
+
+        retry = RetryDelay(_log, "describing incidents", first_s=2, longest_s=300)
+        await retry.repeat(work, every_s=_POLL_S)
+
+    async def describe_next(self, tenant: str) -> bool:
+        """Describe a tenant's most important incident that is over; False if there is none."""
+        changed, since = await self.review.list_undescribed(tenant, self._since.get(tenant, 0))
+        zone = self.zone_of(tenant)
+        cards = await self.review.cards_at(tenant, changed | self._waiting[tenant])
+        waiting = [
+            (e, e.story) for e in cards if e.story and await self._is_wanted(tenant, e.story)
+        ]
+        waiting.sort(
+            key=lambda e: (-judge_incident(e[1], zone).points, rank_subject(e[1].events[0]))
+        )
+        del waiting[_MAX_WAITING:]
+        self._since[tenant] = since
+        self._waiting[tenant] = {(e.parts[0].camera, e.parts[0].start_us) for e, _ in waiting}
+        if not (facts := next((story for card, story in waiting if _is_over(card)), None)):
+            return False
+        is_old = facts.events[0].end_us < now_us() - HOUR_US
+        share = _OLD_SHARE if is_old else _ROUTINE_SHARE
+        share = 1.0 if judge_incident(facts, zone).is_important else share
+        begun_s = time.monotonic()
+        await self._describe_once(tenant, facts, self.models.idle, share)
+        await asyncio.sleep(self.models.rest * (time.monotonic() - begun_s))
+        return True
+
+    async def describe_now(self, tenant: str, facts: StoryFacts) -> bool:
+        """Describe an incident unless that is done; False if nothing was tried.
+
+        Raises:
+            KilocamError: the model or the database fails.
+        """
+        if self._skipped.get(facts.events[0].id):
+            self._skipped.drop(facts.events[0].id)
+        if not (self.models.has_any and await self._is_wanted(tenant, facts)):
+            return False
+        main = StoryFacts(events=facts.events[:1], path=facts.path)
+        await self._describe(tenant, main, self.models.awaited, 1.0)
+        return True
+
+    async def _is_wanted(self, tenant: str, facts: StoryFacts) -> bool:
+        """A site describes its own incidents."""
+        main = facts.events[0]
+        return (
+            not (main.described_by or main.id in self._skipped or is_scenery(main, facts.path))
+            and main.source is EventSource.ANALYSIS
+            and bool(main.shows_object and told_label(main))
+            and not any(main.camera in each.cameras for each in await self.sites.sites(tenant))
+        )
+
+    async def _describe_once(
+        self, tenant: str, facts: StoryFacts, built_in: VisionModel, share: float
+    ) -> None:
+        main = facts.events[0]
+        key = CameraKey(tenant, main.camera)
+        try:
+            outcome = await self._ask_and_store(key, facts, built_in, share)
+        except PlaybackError:
+            outcome = "unreadable"
+        except LlmError as error:
+            self.counts[f"failed_{error.trouble}"] += 1
+            if error.is_charged:  # another try would cost again
+                self._skipped.put(main.id, False, lifetime_us=HOUR_US)
+            raise
+        self.counts[outcome] += 1
+        self._skipped.put(main.id, outcome == "over_budget" and share < 1, lifetime_us=HOUR_US)
+
+    async def _ask_and_store(
+        self, key: CameraKey, facts: StoryFacts, built_in: VisionModel, share: float
+    ) -> str:
+        main, connected = facts.events[0], self.models.connected
+        if not await self.store.needs_caption(key, main.id):
+            return "needless"
+        look = await self._open_look(key, facts)
+        text, model = None, built_in
+        if connected and not connected.is_blind:
+            text, model = await self._ask_connected(key, look, connected, share), connected
+        if text is None and self.models.has_built_in:
+            self.counts["asked"] += 1
+            text, model = await look.ask_small_model(built_in), built_in
+        if text is None:
+            return "over_budget"
+        is_saved = await self.store.save_caption(key, main.id, text, model.name())
+        return "nothing" if not text else "described" if is_saved else "gone"
+
+    async def _ask_connected(
+        self, key: CameraKey, look: IncidentLook, model: VisionModel, share: float
+    ) -> str | None:
+        """None if the limit is used up. It is counted first, so that it holds after a crash."""
+        day = datetime.fromtimestamp(now_us() / 1e6, UTC).date()
+        limit, jpegs = math.ceil(share * self.models.per_day), await look.read_pictures()
+        reserved = await self.store.reserve_caption(key, look.facts.events[0].id, day, limit)
+        if reserved is not CaptionReservation.GIVEN:
+            return None
+        self.counts["asked"] += 1
+        try:
+            return await look.ask_large_model(model, jpegs)
+        except LlmError as error:
+            if not error.is_charged:
+                await self.store.release_caption(key.tenant, day)
+            if model.is_blind:
+                return None
+            raise
+
+    async def _open_look(self, key: CameraKey, facts: StoryFacts) -> IncidentLook:
+        """No model sees a masked area. Blurs are only for viewers, who get no description then."""
+        viewer = Principal(tenant=key.tenant, role=Role.VIEWER, subject="server/describer", name="")
+        _, view = await self.cameras.view(Caller.of(viewer), key.camera)
+        view = masked_view(tuple(each for each in view.hidden if not isinstance(each, str)))
+
+        async def crop(at_us: int, box: Box) -> ObjectCrop:
+            return (await self.playback.crop(key, at_us, box, view))[0]
+
+        return IncidentLook(
+            facts, await self.events.object_positions(key.tenant, facts.events[0].id), crop
+        )
+
+
+def _is_over(card: IncidentCard) -> bool:
+    """Or it has gone on for so long that it is cut."""
+    return min(card.parts[0].end_us + QUIET_US, card.parts[0].start_us + STEP_US) < now_us()
