@@ -51,7 +51,9 @@ _PICTURE_LAYER = _ATTENTION | {
 def write_text_model(weights: SafetensorsFile, tokenizer: Path, file: Path) -> None:
     """Write the file for `--model`."""
     sees = "lm_head.weight" in weights  # the last layer of SmolLM2 is its vocabulary
-    name, llama = ("model.text_model", smolvlm.text_shape(weights)) if sees else ("model", smollm.SHAPE)
+    name, llama = (
+        ("model.text_model", smolvlm.text_shape(weights)) if sees else ("model", smollm.SHAPE)
+    )
     sources = (
         {"token_embd": f"{name}.embed_tokens", "output_norm": f"{name}.norm"}
         | {

@@ -42,6 +42,7 @@ END) STORED NOT NULL
 ALTER TABLE kilocam.alert ALTER COLUMN number ADD GENERATED ALWAYS AS IDENTITY;
 ALTER TABLE ONLY kilocam.alert ADD CONSTRAINT alert_pkey PRIMARY KEY (tenant, number);
 ALTER TABLE ONLY kilocam.alert ADD CONSTRAINT alert_tenant_search_event_key UNIQUE (tenant, search, event);
+CREATE INDEX alert_tenant_event_idx ON kilocam.alert USING btree (tenant, event);
 CREATE INDEX alert_tenant_number_idx ON kilocam.alert USING btree (tenant, number) WHERE (ascii(search) = 30);
 CREATE INDEX alert_tenant_number_idx1 ON kilocam.alert USING btree (tenant, number) WHERE (ascii(search) <> 30);
 CREATE INDEX alert_tenant_origin_number_idx ON kilocam.alert USING btree (tenant, origin, number);
@@ -616,6 +617,7 @@ CREATE TABLE kilocam.notification (
 );
 ALTER TABLE kilocam.notification ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY;
 ALTER TABLE ONLY kilocam.notification ADD CONSTRAINT notification_pkey PRIMARY KEY (tenant, id);
+CREATE INDEX notification_tenant_camera_at_idx ON kilocam.notification USING btree (tenant, camera, at);
 CREATE INDEX notification_tenant_due_idx ON kilocam.notification USING btree (tenant, due) WHERE (due IS NOT NULL);
 CREATE INDEX notification_tenant_owner_id_idx ON kilocam.notification USING btree (tenant, owner, id);
 CREATE INDEX notification_tenant_rule_at_idx ON kilocam.notification USING btree (tenant, rule, at);

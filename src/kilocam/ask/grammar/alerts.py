@@ -30,7 +30,8 @@ from kilocam.events.search.plate_mentions import names_plates
 _TELL = r"(?:tell|notify|alert|warn|ping|text|message|let) (?:me|us)\b"
 _ONLY_STRANGERS = re.compile(
     r"^(?=.*\b(?:only|just)\b)(?!.*\b(?:today|yesterday|last|this|since)\b)(?:only |just )?"
-    rf"{_TELL}(?: know)?(?: only| just)? (?:about|of) (?=.*\b(?:strangers?|unknown|not know)\b)"
+    rf"{_TELL}(?: know)?(?: only| just)? (?:about|of) "
+    r"(?=.*\b(?:strangers?|unknown|not know|important)\b)"
 )
 """Otherwise "tell me about" asks for the past."""
 _REQUESTS = compile_replacements(
@@ -98,6 +99,10 @@ _REFERS_BACK = re.compile(
 )
 _NO_MEANING = re.compile(r"(?:^|,? )(?:but )?only(?: (?:if|when))?\b|\banother\b|^(?:if|when)\b")
 _ANYTHING = re.compile(r"\b(?:(?:any|some)thing happens|activity)\b")
+_IMPORTANT = re.compile(
+    r"\b(?:(?:any|some)thing |what is )?(?:important|unusual|suspicious)\b"
+    r"(?: (?:things?|events?|incidents?|stuff|activity|ones))?(?: happens?| is happening)?"
+)
 _SPOKEN = re.compile(r"\b(?:sa(?:id|ys?|ying)|mention\w*|shouts?|reads|signs?)\b")
 _CHANGE = re.compile(
     r"(?:except|at|in|on|after|before|between|from|during|for|if|when|with\w*|week\w+)\b"
@@ -172,6 +177,8 @@ def _read_condition(condition: str, context: QuestionContext) -> QuestionPlan:
         raise UnusableAlert(translate(ONE_AT_A_TIME))
     if re.search(r"\b(?:and then|followed by) (?:an?|the|some\w+)\b", QUOTED.sub("", condition)):
         raise UnusableAlert(translate(NO_SEQUENCE))
+    if _IMPORTANT.search(condition) and not ('"' in condition or _SPOKEN.search(condition)):
+        return _read_condition(_IMPORTANT.sub(" ", condition), context).with_further(important=True)
     rest, problems = _find_problems(QUOTED.sub(" ", condition))
     if problems and not _SPOKEN.search(condition):
         plan = read_things(_read_clause(rest, context))

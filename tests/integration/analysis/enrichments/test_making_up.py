@@ -17,7 +17,6 @@ from testlib.postgres import PostgresServer
 from tests.fakes.database_templates import create_footage_days, filled_installation
 from tests.fakes.encoded_footage import T0, Recording, encode, record
 from tests.fakes.enrichments import analyst_enrichments, runner_of
-from tests.fakes.llm_server import model_server, says
 from tests.unit.analysis.enrichments.strong_look.test_second_opinion import Embedder, Parts
 
 from kilocam.analysis import PIPELINE_VERSION, Contribution, TimedBox, WindowResult, event_id
@@ -32,7 +31,7 @@ from kilocam.core.bus import StreamPosition
 from kilocam.core.database import TenantDatabase, TenantUnavailable
 from kilocam.core.ids import subpartitions_of
 from kilocam.core.machine.limits import CoreShares
-from kilocam.core.settings import LlmSettings, Settings
+from kilocam.core.settings import Settings
 from kilocam.core.types.plates import plate_key
 from kilocam.events import (
     BackfillQueue,
@@ -139,35 +138,31 @@ async def until_saved(database: TenantDatabase, clock: FakeClock, after_us: int 
 
 
 @pytest.mark.parametrize("next_lease", [GATE.partition, PART], ids=["restart", "part moves"])
-async def test_waiting_event_gets_text_plate_caption_and_embedding_once(
+async def test_waiting_event_gets_text_plate_and_embedding_once(
     database: TenantDatabase, next_lease: int
 ) -> None:
     clock, footage = FakeClock(T0 + 2 * S), Footage(car_under_a_sign())
-    async with model_server() as server:
-        server.will(says("A blue car drives by."))
-        llm = LlmSettings(base_url=server.base_url, model="eye", descriptions_per_day=9)
-        settings = Settings(llm=llm)
+    settings = Settings()
+    async with (
+        analyst_enrichments(Footage(), database, clock, settings) as (first, storage),
+        owning(first, database, GATE.partition),
+    ):
+        await until_saved(database, clock)
+    await storage.write_all([result(clock, passing("car"))])
+    clock.advance(600 * S)
+    counts = []
+    for _ in range(2):
         async with (
-            analyst_enrichments(Footage(), database, clock, settings) as (first, storage),
-            owning(first, database, GATE.partition),
+            analyst_enrichments(footage, database, clock, settings) as (runner, _),
+            owning(runner, database, next_lease),
         ):
-            await until_saved(database, clock)
-        await storage.write_all([result(clock, passing("car"))])
-        clock.advance(600 * S)
-        counts = []
-        for _ in range(2):
-            async with (
-                analyst_enrichments(footage, database, clock, settings) as (runner, _),
-                owning(runner, database, next_lease),
-            ):
-                await until_saved(database, clock, clock.wall_us())
-            counts.append({name: loop.service.counts for name, loop in runner.loops.items()})
+            await until_saved(database, clock, clock.wall_us())
+        counts.append({name: loop.service.counts for name, loop in runner.loops.items()})
     events = (await EventQueries(database).events("default", EventFilter())).items
     car, sign = sorted(events, key=lambda each: each.label)
-    assert (plate_key(car.plate), car.description) == (plate_key(PLATE), "A blue car drives by.")
+    assert plate_key(car.plate) == plate_key(PLATE)
     assert sign.text == "LOADING BAY"
     assert [counts[0][name]["kept"] for name in ("ocr", "plates", "embeddings")] == [1, 1, 1]
-    assert counts[0]["captions"]["asked"] == 1
     assert not any(each["made_up"] for each in counts[1].values())
 
 
@@ -179,11 +174,7 @@ async def test_results_that_exist_and_old_footage_are_not_loaded_as_work(
     await WindowWriter(database, PIPELINE_VERSION).write(result(clock, car))
     now_us = clock.wall_us()
     ((event,),) = (each.events for each in await progress.load_analysis(PART, now_us, now_us))
-    assert (event.has_plate, event.has_caption, event.contribution.boxes) == (
-        True,
-        False,
-        car.boxes,
-    )
+    assert (event.has_plate, event.contribution.boxes) == (True, car.boxes)
     assert await progress.load_analysis(PART, now_us + 1, now_us) == []
     assert await progress.load_analysis(PART, 0, now_us + MAX_AGE_US) == []
 

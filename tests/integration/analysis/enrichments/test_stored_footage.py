@@ -12,7 +12,6 @@ from testlib.model_cache import added_models
 from tests.fakes.encoded_footage import T0
 from tests.fakes.enrichments import analyst_enrichments
 from tests.fakes.eventful_film import ALARM, CAR_S, PLATE, SECONDS, SIGN, WORDS, eventful_film
-from tests.fakes.llm_server import model_server, says
 from tests.fakes.memoised_worker import memoised_command
 from tests.integration.analysis.enrichments.test_making_up import GATE, S, database, passing, result
 from tests.integration.analysis.enrichments.test_plugins import TAGGER, install
@@ -27,7 +26,7 @@ from kilocam.analysis.workers import worker_pool
 from kilocam.cameras.importing.file_pieces import FilePieces
 from kilocam.core import CameraKey, Span, Window
 from kilocam.core.database import TenantDatabase
-from kilocam.core.settings import LlmSettings, Settings
+from kilocam.core.settings import Settings
 from kilocam.core.types.camera_options import CameraOptions
 from kilocam.core.types.plates import plate_key
 from kilocam.events import EnrichmentStore, EventFilter, EventQueries, WindowWriter
@@ -185,17 +184,6 @@ async def test_silence_starts_no_model(database, film) -> None:
         await it.stored.enrich_time(GATE, [replace(WHOLE, end_us=T0 + 3 * S)], {})
         started = [e for e in it.runner.pools | it.runner.stored_pools if e.counts.started]
         assert started == [it.runner.loops["audio"].enrichment.stored_workers]
-
-
-async def test_crowd_gets_captions_up_to_half_of_the_budget(database, film) -> None:
-    async with model_server() as server:
-        server.will(says("A blue car."))
-        llm = LlmSettings(base_url=server.base_url, model="eye", descriptions_per_day=36)
-        async with analyst(database, film, Settings(llm=llm)) as it:
-            it.only("captions")
-            await it.detect(GATE, cars=20)
-            assert "descriptions_per_day" in (await it.enrich(GATE))["captions"]
-            assert sum(each[2] == "A blue car." for each in await it.events(GATE)) == 18
 
 
 async def test_erased_pictures_leave_no_plate_and_no_remembered_text(database, film) -> None:

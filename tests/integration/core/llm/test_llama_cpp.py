@@ -3,7 +3,6 @@
 import pytest
 from testlib.llama_server import llama_server
 
-from kilocam.analysis.enrichments.captions.service import caption_question
 from kilocam.analysis.model_catalogue.trial import known_picture
 from kilocam.ask.reading.rewording import try_rewording
 from kilocam.cli.doctor_llm import try_picture_check
@@ -11,6 +10,7 @@ from kilocam.core.llm import llm_endpoint
 from kilocam.core.llm.client import LanguageModel
 from kilocam.core.settings import LlmSettings
 from kilocam.events.kinds.model_states import LANGUAGE_MODEL
+from kilocam.events.reports.descriptions.agreement import OVERVIEW
 from kilocam.events.visual_search.picture_checks.endpoint_model import EndpointVisionModel
 from kilocam.events.visual_search.picture_checks.questions import PictureConditions
 from kilocam.media.codecs import encode_jpeg
@@ -34,9 +34,8 @@ async def test_llama_cpp_passes_the_picture_check() -> None:
                 assert conditions.verdict(answers) is fits
                 assert all(0 < each < 1 for each in answers)  # probabilities, not only the word
 
-            caption = (await chat.ask(caption_question("person", jpeg))).lower()
+            caption = (await model.caption([jpeg], OVERVIEW)).lower()
             assert any(each in caption for each in ("camera", "photo", "taking a picture", "black"))
-            assert not any(each in caption for each in ("surveillance", "instruction", "lettering"))
 
 
 @pytest.mark.full

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 from tests.unit.ask.test_service import NOW, person, said
 
-from kilocam.events.reports.story.facts import ObjectPath, StoryFacts, find_edge
+from kilocam.events.reports.story.facts import ObjectPath, StoryFacts, find_edge, find_heading
 from kilocam.events.reports.story.sentences import join_clauses, tell_in_message, tell_story
 
 ACROSS = ObjectPath(first_edge="left", last_edge="right")
@@ -21,10 +21,38 @@ def test_edge_needs_nearness_and_movement(box, other, edge):
     assert find_edge(box, [box, other]) == edge
 
 
+def tell(*events, path=ObjectPath(), **facts):  # noqa: B008
+    return join_clauses(tell_story(StoryFacts(events=events, path=path, **facts), NOW))
+
+
 def test_object_that_was_just_seen_has_not_left():
-    story = tell_in_message(person("a", 10, 2), ACROSS, NOW)
-    assert join_clauses(story).endswith("for 8 s so far.")
-    assert join_clauses(tell_in_message(person("a", 70, 60), ACROSS, NOW)).endswith("on the right.")
+    assert tell(person("a", 10, 2), path=ACROSS).endswith("and has been in view for 8 s.")
+    assert tell(person("a", 70, 60), path=ACROSS).endswith("went off to the right.")
+
+
+def test_parked_and_doubtful_things_are_left_out():
+    walker = person("a", 70, 60)
+    car, dog = replace(walker, label="car", still=True), replace(walker, label="dog")
+    assert tell(walker, car, replace(walker, label="suitcase")) == tell(walker)
+    assert "dog" in tell(walker, dog)
+    assert tell(car) == ""
+    assert "car" in tell(car, path=ObjectPath(heading="left"))
+    assert "vehicle" in tell(replace(walker, label="bus"))
+    assert tell(replace(walker, score=0.3)).startswith("Something was")
+
+
+def test_only_a_pair_is_counted():
+    walker, several = person("a", 70, 60), ("person",)
+    assert tell(walker, several=several) == "Several people were in view for 10 s."
+    assert tell(walker, several=several, pairs=several).startswith("Two people were")
+
+
+@pytest.mark.parametrize(("last", "heading"), [
+    ((0.7, 0.4, 0.1, 0.3), "right"), ((0.35, 0.4, 0.2, 0.55), "closer"),
+    ((0.42, 0.3, 0.05, 0.15), "away"), ((0.4, 0.1, 0.1, 0.6), ""),
+])  # fmt: skip
+def test_heading_needs_the_feet_to_move(last, heading):
+    assert find_heading(MIDDLE, last) == heading
 
 
 def test_speech_stays_within_its_quotation_marks():

@@ -46,6 +46,7 @@ _LOADS = {
     "a dog": r"(?:walking|with) (?:\w+ ){1,2}dog",
     "a bag": f"{_HOLDING}(?:bag|backpack|handbag|purse)",
 }
+_CARRIED = ("with a box", "with a bag", "with a ladder")
 _CLOTHES = {
     "helmet": "helmet|hard hat",
     "safety vest": "(?:safety|reflective|visibility) vest",
@@ -79,6 +80,8 @@ _ASIDE = re.compile(
     r"|(?:,|\b(?:with|and)\b)(?:(?!,|\bwith\b).)*in the background.*"
 )
 """From here on, an answer guesses, denies, or tells of something else."""
+_OTHERS = re.compile(r"\b(?:while|another|men|women|people)\b|(?:man|person) in the background")
+"""A load in such an overview may be that of somebody else."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -128,10 +131,12 @@ def compose_description(detected: Detected, crops: Sequence[Answers], scene: Seq
     if not (action or clothes or load or beside or place or thing != detected.label):
         return ""
     ride = action.replace("rides", "on") if action.startswith("rides") else ""
-    title = f"{capitalise(thing)} {load or ride or beside or clothes or place}".rstrip()
+    detail = load or ride or beside or clothes or place or _ACTIONS.get(action, "").split("|")[0]
     who = f"{'An' if thing[0] in 'aeiou' else 'A'} {thing}"
-    parts = who, clothes, action or "is seen", beside, place, load
-    return f"{title}: {' '.join(filter(None, parts))}."
+    if load and not action:
+        action, load = load.replace("with", "carries" if load in _CARRIED else "has"), ""
+    parts = who, clothes, action or "is seen", load, beside, place
+    return f"{f'{capitalise(thing)} {detail}'.rstrip()}: {' '.join(filter(None, parts))}."
 
 
 def _describe_person(detected: Detected, crops: Sequence[Answers]) -> tuple[str, str, str]:
@@ -148,7 +153,8 @@ def _describe_person(detected: Detected, crops: Sequence[Answers]) -> tuple[str,
             clothes = f"in {'an' if garment[0] in 'aeiou' else 'a'} {garment}"
         # Asked for an overview, the model adds a load far more readily than asked for the action.
         named = (e for e, pattern in _LOADS.items() if _count(pattern, crops, DOING) >= 2)
-        if load := next(named, "") or _agreed(_LOADS, crops, OVERVIEW):
+        alone = [{} if _OTHERS.search(each.get(OVERVIEW, "")) else each for each in crops]
+        if load := next(named, "") or _agreed(_LOADS, alone, OVERVIEW):
             load = f"with {load}"
     return clothes, load, next(beside, "")
 
@@ -159,6 +165,8 @@ def _find_place(crops: Sequence[Answers], scene: Sequence[str]) -> str:
         count = sum(_names(pattern, {"": each}, "") for each in scene)
         if count >= 2 or (count and _agreed({name: pattern}, crops, DOING, OVERVIEW)):
             return name
+        if count and name == "in a parking lot":  # from close up, its lanes are a road
+            break
     return ""
 
 

@@ -97,12 +97,10 @@ class IncidentLook:
         return parse_description(answer)
 
     def _spread(self, count: int) -> list[TimedBox]:
-        """The middles of equal parts: at the ends of its event, an object is half out of view."""
+        """The clearest one of each of so many equal parts."""
         total = len(self.sights)
-        return [
-            self.sights[at]
-            for at in sorted({total * (2 * n + 1) // (2 * count) for n in range(count)})
-        ]
+        parts = (self.sights[total * n // count : total * (n + 1) // count] for n in range(count))
+        return [max(part, key=lambda each: each.score) for part in parts if part]
 
     async def _crop(self, sight: TimedBox) -> ObjectCrop:
         x, y, w, h = sight.box

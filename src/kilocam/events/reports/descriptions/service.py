@@ -12,8 +12,17 @@ from collections import Counter, defaultdict
 from collections.abc import Awaitable, Callable, Collection
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, tzinfo
+from functools import partial
 
-from kilocam.core import HOUR_US, CameraKey, EventSource, RetryDelay, now_us, skip_partial_outage
+from kilocam.core import (
+    HOUR_US,
+    CameraKey,
+    EventSource,
+    KilocamError,
+    RetryDelay,
+    now_us,
+    skip_partial_outage,
+)
 from kilocam.core.background import share_calls
 from kilocam.core.cache import Cache
 from kilocam.core.llm import LlmError
@@ -42,7 +51,7 @@ _log = logging.getLogger(__name__)
 _POLL_S, _POLL_PER_TENANT_S = 5.0, 0.05
 _MAX_WAITING = 100
 """Incidents of a tenant. The least important ones are dropped, until somebody opens them."""
-_MAX_SKIPPED = 10_000
+_MAX_TRIED = 10_000
 _ROUTINE_SHARE, _OLD_SHARE = 0.8, 0.5
 """Of the daily limit. The rest stays for important incidents, and for those that are opened."""
 
@@ -91,9 +100,9 @@ class IncidentDescriber:
     def __post_init__(self) -> None:
         self._since: dict[str, int] = {}
         self._waiting = defaultdict[str, set[tuple[str, int]]](set)
-        self._skipped = Cache[str, bool](_MAX_SKIPPED)
-        """Events that are not tried again soon; true if one may be when it is opened."""
-        self._describe = share_calls(self._describe_once)
+        self._tried = Cache[tuple[str, bool], None](_MAX_TRIED)
+        """Events that are not tried again for an hour: in idle time, or when they are opened."""
+        self._describe_shared = share_calls(partial(self._describe, is_opened=True))
 
     async def run(self, list_tenants: Callable[[], Awaitable[Collection[str]]]) -> None:
         """Work until cancelled. Tenants take turns."""
@@ -128,54 +137,52 @@ class IncidentDescriber:
         self._waiting[tenant] = {(e.parts[0].camera, e.parts[0].start_us) for e, _ in waiting}
         if not (facts := next((story for card, story in waiting if _is_over(card)), None)):
             return False
-        is_old = facts.events[0].end_us < now_us() - HOUR_US
-        share = _OLD_SHARE if is_old else _ROUTINE_SHARE
-        share = 1.0 if judge_incident(facts, zone).is_important else share
         begun_s = time.monotonic()
-        await self._describe_once(tenant, facts, self.models.idle, share)
+        await self._describe(tenant, facts, is_opened=False)
         await asyncio.sleep(self.models.rest * (time.monotonic() - begun_s))
         return True
 
     async def describe_now(self, tenant: str, facts: StoryFacts) -> bool:
-        """Describe an incident unless that is done; False if nothing was tried.
-
-        Raises:
-            KilocamError: the model or the database fails.
-        """
-        if self._skipped.get(facts.events[0].id):
-            self._skipped.drop(facts.events[0].id)
-        if not (self.models.has_any and await self._is_wanted(tenant, facts)):
+        """Describe an incident unless that is done; False if that was not tried, or has failed."""
+        if not (self.models.has_any and await self._is_wanted(tenant, facts, is_opened=True)):
             return False
-        main = StoryFacts(events=facts.events[:1], path=facts.path)
-        await self._describe(tenant, main, self.models.awaited, 1.0)
+        try:
+            await self._describe_shared(
+                tenant, StoryFacts(events=facts.events[:1], path=facts.path)
+            )
+        except KilocamError as error:  # endpoint and worker report themselves to Health
+            _log.warning("tenant %s: an incident was not described: %s", tenant, error)
+            return False
         return True
 
-    async def _is_wanted(self, tenant: str, facts: StoryFacts) -> bool:
+    async def _is_wanted(self, tenant: str, facts: StoryFacts, *, is_opened: bool = False) -> bool:
         """A site describes its own incidents."""
         main = facts.events[0]
         return (
-            not (main.described_by or main.id in self._skipped or is_scenery(main, facts.path))
+            not (main.described_by or (main.id, is_opened) in self._tried)
             and main.source is EventSource.ANALYSIS
-            and bool(main.shows_object and told_label(main))
+            and bool(main.shows_object and told_label(main) and not is_scenery(main, facts.path))
             and not any(main.camera in each.cameras for each in await self.sites.sites(tenant))
         )
 
-    async def _describe_once(
-        self, tenant: str, facts: StoryFacts, built_in: VisionModel, share: float
-    ) -> None:
-        main = facts.events[0]
-        key = CameraKey(tenant, main.camera)
+    async def _describe(self, tenant: str, facts: StoryFacts, *, is_opened: bool) -> None:
+        main, share = facts.events[0], 1.0
+        if not (is_opened or judge_incident(facts, self.zone_of(tenant)).is_important):
+            share = _OLD_SHARE if main.end_us < now_us() - HOUR_US else _ROUTINE_SHARE
+        built_in = self.models.awaited if is_opened else self.models.idle
+        self._tried.put((main.id, is_opened), None, lifetime_us=HOUR_US)
         try:
-            outcome = await self._ask_and_store(key, facts, built_in, share)
+            outcome = await self._ask_and_store(
+                CameraKey(tenant, main.camera), facts, built_in, share
+            )
         except PlaybackError:
             outcome = "unreadable"
         except LlmError as error:
             self.counts[f"failed_{error.trouble}"] += 1
-            if error.is_charged:  # another try would cost again
-                self._skipped.put(main.id, False, lifetime_us=HOUR_US)
+            if not error.is_charged:
+                self._tried.drop((main.id, is_opened))
             raise
         self.counts[outcome] += 1
-        self._skipped.put(main.id, outcome == "over_budget" and share < 1, lifetime_us=HOUR_US)
 
     async def _ask_and_store(
         self, key: CameraKey, facts: StoryFacts, built_in: VisionModel, share: float

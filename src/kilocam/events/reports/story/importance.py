@@ -108,7 +108,8 @@ def rank_event(event: Event, path: ObjectPath, zone: tzinfo) -> tuple[int, ...]:
 def rank_subject(event: Event) -> tuple[bool, ...]:
     """A sort key for what a story is about."""
     label = "" if is_parked_thing(event) else told_label(event)
-    return label != "person", not (label and event.shows_object), not label, not event.shows_object
+    is_object = bool(label) and event.shows_object
+    return label != "person", not is_object, label != event.label, not event.shows_object
 
 
 def is_parked_thing(event: Event) -> bool:

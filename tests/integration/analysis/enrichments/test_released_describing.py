@@ -1,18 +1,26 @@
-"""Crops of objects in real footage."""
+"""The released `kilocam.analyse.Describing`, and its crops of objects in real footage."""
 
+import asyncio
+from dataclasses import replace
 from io import BytesIO
+from unittest.mock import AsyncMock, Mock
 
 import numpy as np
 import pytest
 from av.video.frame import VideoFrame
 from PIL import Image
+from testlib.sample_windows import make_contribution, window_at
 from tests.fakes.encoded_footage import T0, Recording, encode, record
 
-from kilocam.analysis import PoolOptions, WorkerPool, models_directory
-from kilocam.analysis.enrichments.captions.crop import CropTask
+from kilocam.analysis import AnalysisSummary, PoolOptions, TimedBox, WorkerPool, models_directory
+from kilocam.analysis.enrichments.released import Describing
+from kilocam.analysis.enrichments.released_crops import CropOutcome, CropTask
 from kilocam.analysis.enrichments.worker import enrichment_command
 from kilocam.analysis.errors import FootageError
+from kilocam.core import SystemClock
+from kilocam.core.background import in_background
 from kilocam.core.types.geometry import MIN_SHOWN_SHARE, Box, expand_box
+from kilocam.events.kinds.analysis_results import CaptionReservation
 
 BLUE, RED, GREY = (0, 0, 255), (255, 0, 0), (127, 127, 127)
 TENTH_US = 100_000
@@ -52,6 +60,35 @@ async def test_crop_is_tight_and_square(moving: Recording) -> None:
                 assert _is(image.getpixel((83, row)), colour), number
         with pytest.raises(FootageError):
             await pool.do(_task(moving, T0 + 30 * TENTH_US, (0.1, 0.1, 0.1, 0.1)))
+
+
+@pytest.mark.asyncio
+async def test_released_service_saves_a_caption(moving: Recording) -> None:
+    seen = replace(
+        make_contribution(0, 0), boxes=(TimedBox(at_us=T0, box=(0.1, 0.3, 0.2, 0.3), score=1),)
+    )
+    footage = Mock(read=AsyncMock(return_value=moving.between(T0, T0 + 6 * TENTH_US)))
+    teller, sink, saved = AsyncMock(), AsyncMock(), asyncio.Queue()
+    teller.ask.return_value, sink.save_caption = "A red\nsquare.", lambda *each: saved.put(each)
+    sink.reserve_caption.return_value = CaptionReservation.GIVEN
+    cutters = AsyncMock()
+    cutters.do.return_value = CropOutcome(jpeg=b"jpeg", cost_us=1)
+    service = Describing(footage, cutters, teller, sink, SystemClock(), Mock(budget=1, model="eye"))
+    async with in_background(service.run()), asyncio.timeout(60):
+        service.looked(
+            AnalysisSummary(
+                key=moving.key,
+                window=window_at(0),
+                gop_us=T0,
+                changed=None,
+                has_moving_object=True,
+                grey=None,
+                has_audio=False,
+                objects=(seen,),
+            )
+        )
+        assert await saved.get() == (moving.key, seen.event_id, "A red square.", "eye")
+    assert teller.ask.call_args.args[0].jpeg == b"jpeg"
 
 
 @pytest.mark.asyncio
