@@ -298,3 +298,13 @@ async def test_start_of_a_cut_file_is_its_first_shown_picture(api, film, tmp_pat
     async with analyst(api):
         result = ok(await order(api, (tmp_path / "cut.mp4").read_bytes(), camera="cut"))
     assert parse_time(result["from"]) == parse_time(START) - 400_000
+
+
+async def test_film_that_ended_a_moment_ago_plays_to_its_end(api, film):
+    start_us = now_us() - 7 * S
+    async with analyst(api):
+        ok(await order(api, film, format_time(start_us)))
+    span = {"from": format_time(start_us), "to": format_time(start_us + 1200 * S)}
+    text = (await api.admin().get("/v1/cameras/film/hls/index.m3u8", params=span)).text
+    lengths = [float(e[8:].rstrip(",")) for e in text.splitlines() if e.startswith("#EXTINF:")]
+    assert (round(sum(lengths), 1), text.endswith("#EXT-X-ENDLIST\n")) == (6.4, True)

@@ -27,6 +27,7 @@ from kilocam.recording.playback.keyframe_index import (
     played_format,
 )
 from kilocam.recording.playback.playable_tracks import playable_tracks, session_audio_format
+from kilocam.recording.types.late_footage import IMPORT_EPOCH
 
 CLOSED_US = 15_000_000
 """A run has ended if no piece came for this time."""
@@ -183,6 +184,9 @@ class Segmenter:
         runs, searched_us = self._runs(key, from_us, to_us)
         high_us = min(searched_us, now_us)
         complete = to_us <= now_us
+        if runs and now_us <= searched_us and runs[-1].marks[-1].epoch == IMPORT_EPOCH:
+            # A file that ended a moment ago is whole: no camera will send its next key frame.
+            runs[-1], complete = replace(runs[-1], ends=True), True
         for run in runs:
             follows = False
             for cut in self._cuts(self._near(run, from_us), high_us, sampled=sampled):
