@@ -32,7 +32,7 @@ def is_unsure(event: Event) -> bool:
     return is_detected and event.score < SURE_SCORES.get(event.label, math.inf)
 
 
-def told_label(event: Event) -> str:
+def sure_label(event: Event) -> str:
     """What a story may call it: its class, its group such as `vehicle`, or else nothing."""
     if event.source is not EventSource.ANALYSIS or not event.shows_object:
         return "" if event.label == TEXT else event.label

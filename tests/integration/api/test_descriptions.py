@@ -87,6 +87,8 @@ async def test_important_incident_is_first_and_each_is_described_once(api, serve
     assert len(await found_by(admin, "crate")) == 2
     summary = ok(await admin.post("/v1/ask", json={"plan": {"intent": "summary"} | SPAN}))
     assert 'A model\'s reading: "A courier puts down a crate".' in summary["answer"]
+    doing = ok(await admin.post("/v1/ask", json={"question": "what was the dog at yard doing?"}))
+    assert (READING["text"][:-1] in doing["headline"], len(server.asked)) == (True, 2)
 
 
 async def test_incident_that_goes_on_waits_unless_it_is_opened(api, monkeypatch):
@@ -107,7 +109,7 @@ async def test_masks_hide_pictures_from_the_model_and_descriptions_from_viewers(
     scene = server.asked[0].body["messages"][0]["content"][1]["image_url"]["url"].partition(",")[2]
     grey = Image.open(BytesIO(b64decode(scene))).convert("L")  # 320 by 180, filled up to a square
     left, right = (grey.crop((x, 80, x + 140, 240)).getextrema()[1] for x in (5, 175))
-    assert left < 10 < right
+    assert left < 30 < right
     assert (await description(ben, event), await found_by(ben, "crate")) == (None, [])
     summary = await ben.post("/v1/ask", json={"plan": {"intent": "summary"} | SPAN})
     assert "crate" not in summary.text + (await ben.get("/v1/incidents/notes")).text

@@ -61,7 +61,7 @@ async def test_all_views_lead_with_the_same_incident(api):
     await see(api, 1, key=YARD, score=0.9)
     visitor = await see(api, 1, 7, key=YARD, score=0.9)
     await see(api, 100, label="dog", score=0.9)
-    why = ["a person in the small hours", "a long stay beside a vehicle"]
+    why = ["in the small hours", "a long stay beside a vehicle"]
     assert await reasons(admin, visitor) == why
 
     [card] = ok(await admin.get("/v1/incidents/notes"))["important"]
@@ -95,7 +95,7 @@ async def test_other_nights_raise_it_and_habit_and_dismissal_lower_it(api):
     await create_week(api)
     admin, visitor = api.admin(), await see(api, 1, score=0.9)
     await seed(api, T0 - 2 * DAY_US + 30 * MINUTE_US)
-    assert (await reasons(admin, visitor))[1:] == ["somebody was here on another night too"]
+    assert (await reasons(admin, visitor))[1:] == ["somebody came on another night too"]
     await seed(api, T0 - 3 * DAY_US, 40)
     assert (await reasons(admin, visitor))[1:] == ["usual here at this hour"]
 

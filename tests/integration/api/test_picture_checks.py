@@ -154,6 +154,13 @@ async def stage(env, footage):  # noqa: F811
             yield made
 
 
+async def test_small_model_names_no_weapon_unasked(stage):
+    stage.vision.sentence = "The person is holding a gun."
+    for question, text in (("", ""), ("is that a gun", stage.vision.sentence)):
+        request = ActionRequest(limit_s=60, language="en", question=question)
+        assert (await stage.checks.caption_action(OPERATOR, stage.events[0], request)).text == text
+
+
 async def test_each_model_works_alone_and_the_best_candidate_goes_first(stage):
     stage.vision.installed = ""
     assert await stage.check() == ([], [], 0, 3)

@@ -126,6 +126,8 @@ class Eventful(House):
         )
         unusual = Anomaly(series=series, kind=AnomalyKind.NEW, ordinary=0.1)
         return SimpleNamespace(
+            top=(),
+            day=day,
             compared=7,
             from_us=MIDNIGHT,
             to_us=MIDNIGHT + DAY_US,
@@ -136,24 +138,36 @@ class Eventful(House):
         return [SimpleNamespace(search="Visitors", event=self.found[1], not_checked=False)]
 
 
-def test_summary_has_gaps_first_and_the_rarest_incidents():
+def test_summary_has_the_important_first_and_folds_routine():
     crowd = [at(f"p{hour}", hour) for hour in range(6, 14)]
     rare = [BEAR, at("dog", 9.5, "dog"), at("back", 10, camera="door-1")]
-    data = Eventful(*crowd, *rare, said("hello", 100))
+    data = Eventful(*crowd, *rare, at("night", 3), at("late", 4), said("hello", 100))
     data.gaps = (gap(1, 2),)
     reply = ask("what happened today?", data)
     sections = {each.kind: each for each in reply.sections}
-    assert list(sections) == ["gaps", "unusual", "alerts", "speech", "totals", "incidents"]
+    assert list(sections) == [
+        "important",
+        "incidents",
+        "routine",
+        "unusual",
+        "alerts",
+        "speech",
+        "totals",
+        "gaps",
+    ]
     assert reply.answer.count("01:00 to 02:00") == 1
     assert "bear" in sections["unusual"].text
     assert '"hello"' in sections["speech"].text
-    assert len(sections["incidents"].events) == 5
-    assert all(each in sections["incidents"].events for each in rare)
+    assert reply.headline.count("(in the small hours;") == 2
+    assert sections["important"].events == [at("late", 4), at("night", 3)]
+    assert sections["incidents"].events == rare[1:]
+    assert "Also seen: a red animal" in sections["important"].text
+    assert sections["routine"].text == "Routine: door-0 (9)."
     assert {"bear", "dog", "back", "hello"} <= set(cited(reply))
 
 
 def test_unusual_needs_earlier_days_and_lies_in_the_period():
-    assert "can't tell what is unusual" in ask("anything unusual today?", House(BEAR)).answer
+    assert "I need 3 days before" in ask("anything unusual today?", House(BEAR)).answer
     reply = ask("anything unusual in the last hour?", Eventful(BEAR, at("a", 14), at("b", 13.5)))
     assert "bear" not in reply.answer
 

@@ -288,14 +288,13 @@ def test_weak_detection_leads_no_incident_of_a_summary():
     bags = [replace(at(f"bag{hour}", hour, "handbag"), score=0.4) for hour in (9, 11)]
     words = replace(at("words", 9, "speech"), text="hello")
     data = House(*bags, words, at("a", 9), at("b", 10), at("c", 10))
-    section = run(data, "summary", classes=[]).sections[-1]
-    assert [story[0].event.label for story in section.stories] == ["person", "person"]
-    assert 'a red handbag (unsure); somebody said "hello".' in section.text
-    assert section.text.endswith("Also seen: other people.")
+    reply = run(data, "summary", classes=[])
+    assert reply.headline.startswith("Two people were at door-0")
+    assert "handbag" not in "".join(each.text for each in reply.sections if each.kind != "totals")
+    assert '"hello"' in reply.answer
 
 
-def test_story_calls_a_rare_class_unsure_whatever_its_score():
+def test_story_calls_a_rare_class_by_its_group_whatever_its_score():
     data = House(replace(at("van", 9, "bus"), score=0.95), at("a", 11))
-    text = run(data, "summary", classes=[]).sections[-1].text
-    assert "bus (unsure) was seen" in text
-    assert text.count("(unsure)") == 1
+    lead, others, *_ = run(data, "summary", classes=[]).sections
+    assert (lead.events[0].label, "A red vehicle was" in others.text) == ("person", True)

@@ -113,9 +113,9 @@ def test_follow_up_without_a_previous_plan_is_refused(question):
 @pytest.mark.parametrize(
     ("question", "begins"),
     [
-        ("Give me a recap of today", "2 events today"), ("quick rundown please", "2 events"),
-        ("Catch me up on everything since monday", "2 events"), ("sum up today", "2 events today"),
-        ("What did I miss today?", "2 events today"), ("a report for today", "2 events today"),
+        ("Give me a recap of today", "A person"), ("quick rundown please", "A person"),
+        ("Catch me up on everything since monday", "A person"), ("sum up today", "A person"),
+        ("What did I miss today?", "A person"), ("a report for today", "A person"),
         ("tell me when the last car came", "The last car"),
         ("tell me if anyone has been here today", "Yes."),
         ("tell me when a car arrived today", "1 car today"),

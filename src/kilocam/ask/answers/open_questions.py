@@ -11,8 +11,15 @@ from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.text_format import format_camera, format_clock, join_parts
 from kilocam.ask.types import CurrentPicture, Reply, Step
 from kilocam.ask.wording.event_text import quote
-from kilocam.core.languages import current_language, translatable, translate, translate_count
+from kilocam.core.languages import (
+    ENGLISH,
+    current_language,
+    translatable,
+    translate,
+    translate_count,
+)
 from kilocam.events.kinds.model_states import VISION_MODEL
+from kilocam.events.reports.story.sentences import split_description
 from kilocam.events.types import Event
 from kilocam.events.visual_search.picture_checks.types import (
     ActionCaption,
@@ -75,7 +82,10 @@ async def answer_open_question(
 ) -> Reply:
     """Quote the answer of `look_at`, or say why there is none; `facts` names the target."""
     caption = ActionCaption(problem="picture")
-    if question or not isinstance(target, Event) or target.shows_object:
+    if isinstance(target, Event) and target.description and not question:
+        text = split_description(target.description)[1]
+        caption = ActionCaption(text=text, language=ENGLISH, model=target.described_by)
+    elif question or not isinstance(target, Event) or target.shows_object:
         caption = await look_at(finder, target, question, limit_s)
     reply = _describe_target(finder, target, caption, facts, is_action=not question)
     words = caption.text if question else translate_caption(caption.text, caption.language)
@@ -87,6 +97,11 @@ async def answer_open_question(
         caption.picture_count,
         "That is a model's reading of one picture, and may be wrong.",
         "That is a model's reading of {count} pictures, and may be wrong.",
+    )
+    doubt = (
+        doubt
+        if caption.picture_count
+        else translate("That is a model's reading, and may be wrong.")
     )
     masks = translate("A mask hides a part of this camera's picture.") if caption.is_masked else ""
     reading = translate("According to {model}: {text}.", model=caption.model, text=quote(words))

@@ -27,7 +27,7 @@ from kilocam.events.reports.story.importance import (
 from kilocam.events.reports.story.sentences import is_scenery, name_subject, tell_story
 from kilocam.events.search.incidents import group_incidents
 from kilocam.events.types import Event, SearchMatch
-from kilocam.events.weak_classes import told_label
+from kilocam.events.weak_classes import sure_label
 
 MAX_LEAD = 3
 _MAX_DAYS = 8
@@ -127,11 +127,11 @@ def _describe_leading(line: SummaryLine) -> str:
     place = {"camera": format_camera(event.camera), "time": format_day_and_time(event.start_us)}
     if not event.shows_object:
         text = translate("{what!c} at {camera}, {time}", what=describe_object(event), **place)
-    elif told_label(event) and event.label in line.facts.several:
+    elif sure_label(event) and event.label in line.facts.several:
         text = translate(
-            "{things!c} were at {camera} {time}", things=name_subject(line.facts), **place
+            "{things!c} were at {camera}, {time}", things=name_subject(line.facts), **place
         )
     else:
-        text = translate("{one!c} was at {camera} {time}", one=name_subject(line.facts), **place)
+        text = translate("{one!c} was at {camera}, {time}", one=name_subject(line.facts), **place)
     reasons = "; ".join(line.importance.describe())
     return f"{text} ({reasons})." if reasons else f"{text}."

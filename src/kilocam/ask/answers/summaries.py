@@ -18,6 +18,7 @@ from kilocam.ask.answers.ranked_incidents import (
     rank_incidents,
 )
 from kilocam.ask.answers.unknown_things import add_unknown_things
+from kilocam.ask.coverage_text import list_missing
 from kilocam.ask.headline import split_sentences
 from kilocam.ask.plan import QuestionPlan
 from kilocam.ask.plan_result import PlanResult
@@ -27,6 +28,7 @@ from kilocam.ask.text_format import (
     format_clock,
     format_day_and_time,
     format_period,
+    format_range,
     join_first,
     join_parts,
 )
@@ -48,7 +50,7 @@ from kilocam.events.reports.story.sentences import (
 )
 from kilocam.events.search.clock_times import local_time_us
 from kilocam.events.types import Event, EventFilter
-from kilocam.events.weak_classes import told_label
+from kilocam.events.weak_classes import sure_label
 
 _SHOWN = 5
 """Items of each section, at most."""
@@ -88,6 +90,7 @@ async def summarise(finder: EventFinder, plan: QuestionPlan) -> Reply:
     ]
     sections = tuple(each for each in parts if each and each.text)
     cited = {event.id: event for each in sections for event in each.events}
+    cited |= {each.id: each for each in [e for e in found.events if e.is_unknown_thing][:_SHOWN]}
     reply = finder.make_reply(found, "\n".join(each.text for each in sections), ())
     if not lead and (
         unusual := next((e for e in sections if e.kind == "unusual" and e.events), None)
@@ -108,7 +111,7 @@ def _fold_routine(
     """Divide the rest into lines and routine. What repeats camera, class and title is routine."""
     listed, routine, seen = list[SummaryLine](), list[SummaryLine](), set[tuple[str, str, str]]()
     for at, each in enumerate(ranked):
-        label = told_label(each.event)
+        label = sure_label(each.event)
         key = each.event.camera, label, split_description(each.event.description)[0]
         is_news = label and label != SPEECH and key not in seen and not plan.unusual
         is_listed = (each.importance.is_important or is_news) and len(listed) < _MAX_LINES
@@ -166,10 +169,25 @@ async def _find_gaps(
         if each.label in BLINDING_FAULTS or (each.label == "offline" and each.camera not in checked)
     ]
     faults.sort(key=lambda each: (not each.still, each.start_us - each.end_us))
-    text = join_parts(found.missing_text, *map(describe_fault, faults[:_SHOWN]), _more(len(faults)))
+    listed = *map(describe_fault, faults[:_SHOWN]), _more(len(faults))
+    text = join_parts(found.missing_text, _describe_largest_gap(found), *listed)
     if not text:
         return None
     return SummarySection(kind="gaps", text=translate("Gaps: {gaps}", gaps=text))
+
+
+def _describe_largest_gap(found: PlanResult) -> str:
+    """Only if the sentence on gaps has no room for their times."""
+    gaps = [(each.camera, gap) for each in found.coverage for gap in each.gaps]
+    if not (gaps and found.missing_text) or found.missing_text == list_missing(
+        found.coverage, found.cameras
+    ):
+        return ""
+    camera, gap = max(gaps, key=lambda each: each[1].end_us - each[1].start_us)
+    times = format_range(gap.start_us, gap.end_us)
+    return translate(
+        "The largest gap: {camera}, {times}.", camera=format_camera(camera), times=times
+    )
 
 
 def _find_unusual(

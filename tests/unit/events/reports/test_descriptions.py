@@ -1,5 +1,7 @@
 """Of a model's words, a description keeps only what agrees and what is no guess."""
 
+from dataclasses import replace
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -37,6 +39,7 @@ def test_overview_needs_most_pictures_for_a_load():
     bag = WALKS | {OVERVIEW: "A woman is walking, carrying a backpack."}
     assert "bag" not in describe(bag, bag, WALKS, WALKS)
     assert "with a bag" in describe(bag, bag, bag, WALKS)
+    assert "bag" not in describe(bag, bag, bag, detected=replace(WALKER, colours=()))
     other = WALKS | {OVERVIEW: "A woman is carrying a bag, with a man in the background."}
     assert "bag" not in describe(bag, bag, other, WALKS)
 
@@ -62,8 +65,9 @@ def test_colour_motion_and_species_must_agree_with_the_detector():
     assert "in a hoodie" in describe(red, red)
     assert describe(WALKS, WALKS, detected=Detected(label="person")) == ""
     deer = {SPECIES: "It is a deer."}
-    assert describe(deer, deer, detected=Detected(label="animal")).startswith("Deer: A deer")
-    assert describe(deer, deer, detected=Detected(label="dog")) == ""
+    assert describe(*[deer] * 3, detected=Detected(label="animal")).startswith("Deer: A deer")
+    assert describe(*[deer] * 3, {SPECIES: "A dog."}, detected=Detected(label="animal")) == ""
+    assert describe(*[deer] * 3, detected=Detected(label="dog")) == ""
 
 
 def test_car_needs_all_pictures_or_the_detector():

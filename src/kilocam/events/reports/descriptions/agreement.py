@@ -71,10 +71,12 @@ _PLACES = {
     "on a walkway": "sidewalk|path|pathway|walkway|pavement",
     "on a road": "road|street",
 }
-_SPECIES = {
-    each: each
-    for each in "deer fox cat dog bear horse cow sheep rabbit raccoon squirrel bird boar".split()  # noqa: SIM905
-}
+_SPECIES = (
+    "deer", "fox", "cat", "dog", "bear", "horse", "cow", "sheep", "rabbit", "raccoon", "squirrel",
+    "bird", "boar",
+)  # fmt: skip
+_MIN_SPECIES = 3
+"""Pictures, of which all must agree: at night, a deer is soon a dog."""
 _ASIDE = re.compile(
     r"\b(?:possibly|perhaps|likely|might|may|or|not?|while|another|behind|suggest\w*)\b.*"
     r"|(?:,|\b(?:with|and)\b)(?:(?!,|\bwith\b).)*in the background.*"
@@ -122,12 +124,13 @@ def compose_description(detected: Detected, crops: Sequence[Answers], scene: Seq
     action = _agreed(_ACTIONS, crops, DOING) or _agreed(_ACTIONS, crops, OVERVIEW)
     if action.startswith(_NEED_MOTION) and not detected.has_moved:
         action = ""
-    if kind_of_label(thing) == ANIMAL and (species := _agreed(_SPECIES, crops, SPECIES)):
-        if thing not in (ANIMAL, species):
+    species = (e for e in _SPECIES if _count(e, crops, SPECIES) >= max(_MIN_SPECIES, len(crops)))
+    if kind_of_label(thing) == ANIMAL and (name := next(species, "")):
+        if thing not in (ANIMAL, name):
             return ""
-        thing = species
+        thing = name
     clothes, load, beside = _describe_person(detected, crops) if is_person else ("", "", "")
-    place = _find_place(crops, scene)
+    place = "" if load and beside else _find_place(crops, scene)
     if not (action or clothes or load or beside or place or thing != detected.label):
         return ""
     ride = action.replace("rides", "on") if action.startswith("rides") else ""
@@ -155,7 +158,8 @@ def _describe_person(detected: Detected, crops: Sequence[Answers]) -> tuple[str,
         named = (e for e, pattern in _LOADS.items() if _count(pattern, crops, DOING) >= 2)
         alone = [{} if _OTHERS.search(each.get(OVERVIEW, "")) else each for each in crops]
         if load := next(named, "") or _agreed(_LOADS, alone, OVERVIEW):
-            load = f"with {load}"
+            # Without colours, as in infra-red light, each shadow looks like a bag.
+            load = f"with {load}" if detected.colours or load != "a bag" else ""
     return clothes, load, next(beside, "")
 
 

@@ -8,6 +8,7 @@ import re
 import unicodedata
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 
 from kilocam.core import now_us
 from kilocam.core.languages import ENGLISH, use_language
@@ -19,7 +20,7 @@ from kilocam.events.reports.story.facts import StoryFacts
 from kilocam.events.reports.story.sentences import MAX_TITLE_LENGTH, join_clauses, tell_in_message
 from kilocam.events.visual_search.picture_checks.interfaces import VisionModel
 from kilocam.events.visual_search.picture_checks.questions import MIN_CONTRAST, MIN_OBJECT_PIXELS
-from kilocam.events.weak_classes import told_label
+from kilocam.events.weak_classes import sure_label
 from kilocam.media.codecs import ObjectCrop
 
 MAX_DESCRIPTION_LENGTH = 400
@@ -30,7 +31,8 @@ _MIN_DETAIL_PIXELS = 110
 """Below this, the model gives nearly everybody a backpack."""
 _MIN_MOVE = 0.5
 """A share of the object's own size."""
-_NEIGHBOUR_US = 700_000
+_APART_US, _NEIGHBOUR_US = 250_000, 700_000
+"""Pictures that are nearly the same agree on each mistake."""
 _PROMPT = (
     "The first picture shows a {thing}, close up. The others show the whole scene of a security "
     "camera, in order of time. Its tracker says: {story}\n"
@@ -57,6 +59,7 @@ class IncidentLook:
     async def ask_small_model(self, model: VisionModel) -> str:
         """Narrow questions about single pictures; empty if the answers agree on nothing."""
         sights = self._spread(_CROP_COUNT)
+        sights[1:] = [b for a, b in pairwise(sights) if b.at_us - a.at_us >= _APART_US]
         crops = [(each, await self._crop(each)) for each in sights]
         crops = [(sight, crop) for sight, crop in crops if _is_clear(crop)]
         if len(crops) < 2:
@@ -91,7 +94,7 @@ class IncidentLook:
         main = self.facts.events[0]
         with use_language(ENGLISH):
             story = join_clauses(tell_in_message(main, self.facts.path, now_us()))
-        answer = await model.caption(jpegs, _PROMPT.format(thing=told_label(main), story=story))
+        answer = await model.caption(jpegs, _PROMPT.format(thing=sure_label(main), story=story))
         if not clean_text(answer):
             raise LlmError(f"{model.name()} gave an empty answer", LlmFailure.EMPTY)
         return parse_description(answer)
@@ -115,7 +118,7 @@ class IncidentLook:
             for a, b, c, d in (e.box for e in self.sights)
         )
         return agreement.Detected(
-            label=told_label(main),
+            label=sure_label(main),
             colours=main.colours,
             has_moved=max(moves) >= _MIN_MOVE * min(w, h),
             is_beside_vehicle=self.facts.path.surroundings.is_beside_vehicle,

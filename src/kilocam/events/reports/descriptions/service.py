@@ -40,7 +40,7 @@ from kilocam.events.search.incidents import QUIET_US, STEP_US
 from kilocam.events.store.enrichments import EnrichmentStore
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visual_search.picture_checks.interfaces import VisionModel
-from kilocam.events.weak_classes import told_label
+from kilocam.events.weak_classes import sure_label
 from kilocam.fleet import Principal, Role
 from kilocam.fleet.access import Caller
 from kilocam.fleet.linked_sites import SiteDirectory
@@ -161,7 +161,7 @@ class IncidentDescriber:
         return (
             not (main.described_by or (main.id, is_opened) in self._tried)
             and main.source is EventSource.ANALYSIS
-            and bool(main.shows_object and told_label(main) and not is_scenery(main, facts.path))
+            and bool(main.shows_object and sure_label(main) and not is_scenery(main, facts.path))
             and not any(main.camera in each.cameras for each in await self.sites.sites(tenant))
         )
 

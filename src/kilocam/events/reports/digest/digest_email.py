@@ -24,7 +24,7 @@ from kilocam.events.reports.story.sentences import (
     tell_in_message,
 )
 from kilocam.events.search.silent_regions import describe_silent_regions
-from kilocam.events.weak_classes import told_label
+from kilocam.events.weak_classes import sure_label
 
 _MOST = 12
 """Maximum number of lines in a list."""
@@ -75,7 +75,7 @@ def _list_incidents(
     """The important ones by rank, and some others in order of time; each as one section or none."""
     ranked = sorted(digest.top, key=lambda each: rank_event(each.event, each.path, zone))
     important = [e for e in ranked if judge_importance(e.event, e.path, zone).is_important]
-    others = [e for e in ranked if e not in important and told_label(e.event) in SEEN_LABELS]
+    others = [e for e in ranked if e not in important and sure_label(e.event) in SEEN_LABELS]
     others = sorted(others[:_MAX_OTHERS], key=lambda each: each.event.start_us)
     first, second = (
         [(title, [_incident(each, zone, names) for each in found[:_MOST]])] if found else []

@@ -15,19 +15,19 @@ from kilocam.events.kinds.event_attributes import FACE_KNOWN, FACE_STRANGER, TAK
 from kilocam.events.kinds.sounds import ALARMING_SOUNDS
 from kilocam.events.reports.story.facts import NO_PATH, EventWithPath, ObjectPath, StoryFacts
 from kilocam.events.types import Event
-from kilocam.events.weak_classes import told_label
+from kilocam.events.weak_classes import sure_label
 
 MIN_IMPORTANT = 2
 NIGHT_HOURS = 22, 5
 _REASONS = {
     "sound": (5, translatable("an alarming sound")),
-    "small_hours": (3, translatable("a person in the small hours")),
-    "night": (2, translatable("a person at night")),
+    "small_hours": (3, translatable("in the small hours")),
+    "night": (2, translatable("at night")),
     "stranger": (2, translatable("a stranger")),
     "stay_at_car": (2, translatable("a long stay beside a vehicle")),
     "stay_at_door": (2, translatable("a long stay at a door")),
     "loitering": (2, translatable("loitering")),
-    "other_nights": (2, translatable("somebody was here on another night too")),
+    "other_nights": (2, translatable("somebody came on another night too")),
     "returns": (2, translatable("several visits in the same colours within two hours")),
     "parcel": (2, translatable("a parcel was taken")),
     "alert": (2, translatable("an alert fired")),
@@ -90,7 +90,7 @@ def judge_incident(facts: StoryFacts, zone: tzinfo) -> Importance:
 def list_candidates(facts: StoryFacts) -> list[Event]:
     """The events whose paths are needed: the main one, and those that may matter."""
     main, *others = *facts.events, *facts.recognised
-    return [main, *(each for each in others if told_label(each) and not is_parked_thing(each))]
+    return [main, *(each for each in others if sure_label(each) and not is_parked_thing(each))]
 
 
 def add_paths(facts: StoryFacts, paths: Mapping[str, ObjectPath]) -> StoryFacts:
@@ -107,7 +107,7 @@ def rank_event(event: Event, path: ObjectPath, zone: tzinfo) -> tuple[int, ...]:
 
 def rank_subject(event: Event) -> tuple[bool, ...]:
     """A sort key for what a story is about."""
-    label = "" if is_parked_thing(event) else told_label(event)
+    label = "" if is_parked_thing(event) else sure_label(event)
     is_object = bool(label) and event.shows_object
     return label != "person", not is_object, label != event.label, not event.shows_object
 
@@ -118,7 +118,7 @@ def is_parked_thing(event: Event) -> bool:
 
 
 def _find_reasons(event: Event, path: ObjectPath, zone: tzinfo) -> Iterator[str]:
-    around, label = path.surroundings, told_label(event)
+    around, label = path.surroundings, sure_label(event)
     is_rare = around.watched_days >= _MIN_WATCHED_DAYS and not around.usual_count
     # The alert may have been one for this face or plate.
     is_hidden = around.is_identified and not (event.face or event.plate)

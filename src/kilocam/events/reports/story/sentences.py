@@ -22,7 +22,7 @@ from kilocam.events.reports.story.facts import ObjectPath, StoryFacts
 from kilocam.events.reports.story.importance import is_parked_thing
 from kilocam.events.search.query_parser import class_noun
 from kilocam.events.types import Event
-from kilocam.events.weak_classes import told_label
+from kilocam.events.weak_classes import sure_label
 
 MAX_TITLE_LENGTH = 60
 _MAX_OTHERS = 3
@@ -100,7 +100,7 @@ def join_clauses(clauses: Sequence[StoryClause]) -> str:
 def name_subject(facts: StoryFacts) -> str:
     """Such as "a person in blue", "two people", or "something" if the class is doubtful."""
     main = facts.events[0]
-    if not told_label(main):
+    if not sure_label(main):
         return translate("something")
     return _name_many(main, facts) if main.label in facts.several else _name_one(main)
 
@@ -115,7 +115,7 @@ def _tell_main(facts: StoryFacts, now_us: int) -> Iterator[list[StoryClause]]:
     main, path = facts.events[0], facts.path
     if not main.shows_object or is_scenery(main, path):
         return
-    is_gone, label = now_us - main.end_us > _GONE_US, told_label(main)
+    is_gone, label = now_us - main.end_us > _GONE_US, sure_label(main)
     way = [(translate(_ARRIVALS[e]), main.start_us) for e in _ARRIVALS if e == path.first_edge]
     way += [
         (translate(words, rule=quote(hit.title)), hit.at_us)
@@ -150,9 +150,9 @@ def _tell_stay(event: Event, *, is_gone: bool) -> str:
 def _tell_others(facts: StoryFacts, name_camera: Callable[[str], str]) -> list[StoryClause]:
     """Parked and doubtful things are left out."""
     (main, *others), clauses = facts.events, list[StoryClause]()
-    named = {(main.camera, told_label(main))}
+    named = {(main.camera, sure_label(main))}
     for each in others:
-        key = each.camera, told_label(each)
+        key = each.camera, sure_label(each)
         if not (each.shows_object and key[1]) or is_parked_thing(each) or key in named:
             continue
         named.add(key)
@@ -200,14 +200,14 @@ def _noun(label: str, count: int = 1) -> NounPhrase:
 
 def _name_one(event: Event) -> str:
     """Only its main colour: the second one is often that of the background."""
-    thing = add_colours(_noun(told_label(event)), event.colours[:1], worn=event.label == "person")
+    thing = add_colours(_noun(sure_label(event)), event.colours[:1], worn=event.label == "person")
     text = translate("an {thing}" if thing[0] in "aeiou" else "a {thing}", thing=thing)
     return f"{text} {describe_plate(event)}".rstrip()
 
 
 def _name_many(event: Event, facts: StoryFacts) -> str:
     """One object can make several events, so only a pair is counted."""
-    things = _noun(told_label(event), 2)
+    things = _noun(sure_label(event), 2)
     is_pair = event.label in facts.pairs
     return translate("two {things}" if is_pair else "several {things}", things=things)
 

@@ -43,6 +43,8 @@ _ABOUT_SCENE = re.compile(
     re.IGNORECASE,
 )
 """The crop of an object does not show this."""
+_ALARMING = re.compile(r"\b(gun|pistol|rifle|weapon|knife|steal|attack|fight)")
+"""In a dark picture, a small model makes a gun of an arm. Nobody must be alarmed by that."""
 _MARKUP = re.compile(r'[<>\[\]{}|"]')
 """Servers look for a model's special tokens in brackets, and a quote would end the question."""
 
@@ -82,6 +84,8 @@ class OpenLook:
             is_masked=target.camera in self.pictures.masked_cameras,
         )
         text = _tidy(await model.caption(jpegs, prompt))[:MAX_CAPTION_LENGTH]
+        if model.is_small and any(e not in prompt.lower() for e in _ALARMING.findall(text.lower())):
+            return replace(self.sent, problem="picture")
         return replace(self.sent, text=text, problem="" if text else "outdated")
 
     def _count_pictures(self) -> int:
