@@ -74,7 +74,11 @@ from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.recording.log import Archive
 from kilocam.recording.playback import MediaUrlKeys, Playback
-from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.run.installation.installation import (
+    EVENTS_MIGRATIONS,
+    FLEET_MIGRATIONS,
+    NOTIFICATIONS_MIGRATIONS,
+)
 
 YARD = CameraKey("default", "yard")
 VAULT = CameraKey("other", "vault")
@@ -172,7 +176,9 @@ async def question_gateway(
     vision=None,
 ) -> AsyncIterator[QuestionGateway]:
     """One of it."""
-    installation = Installation(postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS))
+    installation = Installation(
+        postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS, NOTIFICATIONS_MIGRATIONS)
+    )
     await installation.prepare(partitions=True)
     keyring = Keyring.open(folder / "keys.json")
     key = keyring.newest(KeyUse.CAPABILITY)

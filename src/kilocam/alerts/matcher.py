@@ -20,7 +20,7 @@ from kilocam.alerts.watch_cache import report_failed_check
 from kilocam.core.cache import Cache
 from kilocam.core.database import DatabaseUnavailable, StatementTimeout, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.units import MINUTE_US
+from kilocam.core.units import HOUR_US, MINUTE_US
 from kilocam.events import Event
 from kilocam.events.imported_ranges import load_event_ranges
 from kilocam.events.plates.disclosure import LoadPlates
@@ -168,8 +168,8 @@ def _passes_filters(watch: Watch, event: Event) -> bool:
     return (
         watch.is_for_events
         and event.changed.transaction >= watch.since_change
-        # A description can come days after its event, and does not make it news.
-        and not (event.description and event.end_us < watch.since_us)
+        # A description can come days later, and makes no news of what is older than the alert.
+        and not (event.description and event.end_us < watch.since_us - HOUR_US)
         and checks.passes_filters(watch, event)
         and watch.condition.absence is None
     )

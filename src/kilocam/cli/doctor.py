@@ -21,6 +21,7 @@ from kilocam.analysis.enrichments.worker import enrichment_command
 from kilocam.analysis.errors import ModelError, WorkerError
 from kilocam.analysis.models.manifest import (
     ModelManifest,
+    is_installed,
     list_manifests,
     load_manifest,
     load_model,
@@ -42,7 +43,9 @@ from kilocam.core.llm import llm_endpoint
 from kilocam.core.machine.kernel_clock import synchronised_time_us
 from kilocam.core.settings import LlmSettings, Settings
 from kilocam.core.types.accelerators import Accelerator, with_accelerator
-from kilocam.media.codecs.gstreamer_process import INSTALL_COMMAND, is_installed
+from kilocam.events.kinds.model_states import LARGE_VISION_MODEL
+from kilocam.media.codecs import gstreamer_process
+from kilocam.media.codecs.gstreamer_process import INSTALL_COMMAND
 from kilocam.media.codecs.hwaccel import DeviceTrial, try_devices
 from kilocam.recording.log import DiskIdentities
 from kilocam.run.installation.installation import Installation
@@ -290,9 +293,14 @@ def _bad_model(name: str, error: ModelError) -> CheckResult:
 
 
 def examine_llm(settings: LlmSettings) -> CheckResult:
-    """Check the settings for captions."""
+    """Check the settings for descriptions of incidents."""
     if not settings.describes:
-        return CheckResult(name="descriptions", ok=True, text="off; llm.base_url switches them on")
+        text = f"off; llm.base_url or the model {LARGE_VISION_MODEL} switches them on"
+        if not settings.descriptions_per_day:
+            text = "off, as llm.descriptions_per_day is 0"
+        elif is_installed(LARGE_VISION_MODEL, models_directory()):
+            text = f"by {LARGE_VISION_MODEL}, in idle time"
+        return CheckResult(name="descriptions", ok=True, text=text)
     endpoint = llm_endpoint(settings)
     text = f"by {endpoint.label}, {settings.descriptions_per_day} a day for each tenant"
     return CheckResult(
@@ -325,7 +333,7 @@ def examine_model(settings: LlmSettings) -> Iterator[CheckResult]:
 def examine_gstreamer(settings: Settings) -> CheckResult:
     """Check whether GStreamer is installed, which cameras without RTSP need."""
     needed = [each.id for each in settings.camera if url_scheme(each.url) != "rtsp"]
-    if not is_installed():
+    if not gstreamer_process.is_installed():
         return CheckResult(
             name="gstreamer",
             ok=not needed,

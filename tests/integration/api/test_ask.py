@@ -143,7 +143,7 @@ async def test_answer_has_the_documented_shape(shared: QuestionGateway) -> None:
          [("gate", 20), ("yard", 10)]),
         ("what colour was the dog {m}?", "brown: brown dog", [("yard", 80)]),
         ("what happened in the yard {m}?", "4 events at yard",
-         [("yard", 10), ("yard", 16), ("yard", 24), ("yard", 80)]),
+         [("yard", 10), ("yard", 80), ("yard", 16), ("yard", 24)]),
         ("was there a man with a dog {m}?", "1 dog and 3 people", None),
         ("when was the gate dark {m}?", "{dark}", []),
         ("which camera was dark {m}?", "yard: recorded without a gap", []),

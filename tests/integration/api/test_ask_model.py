@@ -276,6 +276,10 @@ def unquoted(answer: dict[str, Any]) -> dict[str, Any]:
     for section in sections:
         stories = section["stories"]
         section["stories"] = [[e | {"text": hide(e["text"])} for e in each] for each in stories]
+        section["lines"] = [
+            each | {"story": [e | {"text": hide(e["text"])} for e in each["story"]]}
+            for each in section["lines"]
+        ]
     [turn] = answer["history"]
     assert answer["answer"].startswith(turn["answer"])
     texts["history"] = turn | {"answer": ""}

@@ -66,8 +66,8 @@ async def test_database_counts_what_is_too_much_to_read(gateway, monkeypatch, qu
 async def test_summary_has_pictures_for_its_sections(gateway):
     answer = await gateway.ask("what happened in the last 2 minutes?")
     kinds = [each["kind"] for each in answer["sections"]]
-    assert kinds == ["gaps", "speech", "totals", "incidents"]
+    assert kinds == ["important", "incidents", "speech", "totals", "gaps"]
     urls = {each["event_id"]: each["snapshot_url"] for each in answer["citations"]}
     async with gateway.client() as client:
-        picture = await client.get(urls[answer["sections"][-1]["event_ids"][0]])
+        picture = await client.get(urls[answer["sections"][0]["event_ids"][0]])
     assert picture.headers["content-type"] == "image/jpeg"

@@ -87,7 +87,8 @@ async def test_important_incident_is_first_and_each_is_described_once(api, serve
     assert len(await found_by(admin, "crate")) == 2
     summary = ok(await admin.post("/v1/ask", json={"plan": {"intent": "summary"} | SPAN}))
     assert 'A model\'s reading: "A courier puts down a crate".' in summary["answer"]
-    doing = ok(await admin.post("/v1/ask", json={"question": "what was the dog at yard doing?"}))
+    plan = {"intent": "summary", "classes": ["dog"], "action": True}
+    doing = ok(await admin.post("/v1/ask", json={"plan": plan}))
     assert (READING["text"][:-1] in doing["headline"], len(server.asked)) == (True, 2)
 
 
@@ -97,6 +98,9 @@ async def test_incident_that_goes_on_waits_unless_it_is_opened(api, monkeypatch)
     assert not await describe_next(api)
     stranger = await api.user("Ben", grants=[{"cameras": ["yard"]}])
     assert await open_incident(stranger, event) is None
+    for client in (stranger, api.admin("other")):
+        told = ok(await client.get("/v1/incidents/of-events", params={"events": event}))
+        assert told["incidents"] == {}
     assert await open_incident(api.admin(), event) == READING
 
 
@@ -124,7 +128,8 @@ async def test_erasure_of_one_picture_removes_the_description_for_good(api, serv
     assert len(server.asked) == 1
 
 
-async def test_late_description_makes_no_alert(api):
+async def test_late_description_makes_no_alert(api, monkeypatch):
+    monkeypatch.setattr("kilocam.alerts.matcher.HOUR_US", 0)
     admin, event = api.admin(), await see(api, 1, score=0.9)
     ok(await admin.post("/v1/searches", json={"name": "new", "condition": {"classes": ["person"]}}))
     assert await open_incident(admin, event) == READING

@@ -40,7 +40,11 @@ from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import CameraInput, Fleet, Keyring, Principal, Role
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.accounts.sessions import SessionManager
-from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.run.installation.installation import (
+    EVENTS_MIGRATIONS,
+    FLEET_MIGRATIONS,
+    NOTIFICATIONS_MIGRATIONS,
+)
 
 pytestmark = pytest.mark.asyncio
 NEXT = DAY + timedelta(days=1)
@@ -71,7 +75,7 @@ async def create_week(installation: Installation) -> None:
 async def gateway(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[GatewayFixture]:
     """The day after; eight days of the gate, and one bear."""
     installation = await filled_installation(
-        postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS), create_week
+        postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS, NOTIFICATIONS_MIGRATIONS), create_week
     )
     keyring = Keyring.open(tmp_path / "keys.json")
     async with installation.database() as database:
@@ -128,7 +132,9 @@ async def test_digest_of_yesterday_links_to_footage(client: httpx.AsyncClient) -
     answer = await client.get("/v1/digest")
     assert answer.status_code == 200, answer.text
     digest = answer.json()
-    [bear] = digest.pop("unusual")
+    [bear], [incident] = digest.pop("unusual"), digest.pop("incidents")
+    assert incident["event"]["id"] == bear["event"]["id"]
+    assert incident["importance"]["reasons"] == ["rare here at this hour"]
     assert digest == {
         "silent_regions": [],
         "note": "",

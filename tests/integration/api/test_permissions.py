@@ -79,6 +79,7 @@ TABLE = [
     (PEOPLE, VIEWERS, """list_incidents count_incidents list_incident_events list_incident_days
         get_review_notes mark_seen get_crop"""),
     (PEOPLE, None, "undo_mark mark_events_seen list_seen_events"),
+    (PEOPLE, None, "list_event_incidents describe_incident"),  # see test_descriptions.py
     (GATE_OPERATORS, OPERATORS, "get_kept_picture"),
     ({"admin"}, None, "export_audit_entries"),
     (OPERATORS, None, "mute_camera unmute_camera"),
@@ -105,7 +106,8 @@ TABLE = [
 ]  # fmt: skip
 EXPECTED = {name: (gate, yard) for gate, yard, names in TABLE for name in names.split()}
 VALUES = {
-    "incident": "gate.1.1", "class": "till", "event_id": str(uuid.UUID(int=3)),
+    "incident": "gate.1.1", "class": "till", "event": str(uuid.UUID(int=3)),
+    "event_id": str(uuid.UUID(int=3)),
     **SPAN, "name": str(uuid.UUID(int=2)), "role": "viewer", "url": "rtsp://127.0.0.1:9/",
     "rule": {"name": "people"}, "files": [{"upload": "1"}],
     "erasure": {"id": str(uuid.UUID(int=4)), "camera": "door", "start_us": 0, "end_us": 1},
@@ -128,6 +130,8 @@ def build_request(operation, camera, event, case):
     known = VALUES | {"id": ids.get(path.split("/")[2], str(uuid.uuid4()))}
     if operation.name.endswith("_output"):
         known["kind"] = "webhook"
+    if operation.name == "list_event_incidents":
+        known["events"] = known["event"]
     if operation.name in {"get_crop", "get_state_picture", "remove_state_example"}:
         known["at"] = SPAN["from"]
     fields = {field.alias or name: field for name, field in operation.takes.model_fields.items()}

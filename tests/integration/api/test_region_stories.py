@@ -1,10 +1,14 @@
 """Stories, conditions and near matches over two regions equal those of one installation."""
 
+from unittest.mock import AsyncMock
+
 import pytest
 import pytest_asyncio
 from tests.fakes.twin_regions import twin_regions
 from tests.integration.api.test_incidents import DAY
 from tests.integration.api.test_region_questions import SPAN
+
+from kilocam.ask.answers import summaries
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 
@@ -48,6 +52,7 @@ async def test_answers_are_the_same(twins, plan):
 
 async def test_region_of_an_earlier_release_only_shortens_a_story(twins, monkeypatch):
     monkeypatch.delitem(twins.linked.sites["north"].api.stores.regions.calls, "object_paths")
+    monkeypatch.setattr(summaries, "load_digests", AsyncMock(return_value=[]))  # they have paths
     merged, single = await twins.both("/v1/ask", {"plan": {"intent": "summary"} | SPAN})
     assert not merged["silent_regions"]
-    assert "A person was seen" in merged["answer"] != single["answer"]
+    assert "people were in view" in merged["answer"] != single["answer"]

@@ -18,8 +18,8 @@ pytestmark = pytest.mark.asyncio
 
 HEARD = "Please leave the pencil with our neighbour"
 STORY = (
-    'A person in red came from the left and went in through "Shop door". The person was in view '
-    f'for 8 s and left the picture on the right. Somebody said "{HEARD}".'
+    'A person in red came from the left, went in through "Shop door", was in view '
+    f'for 8 s and went off to the right. Somebody said "{HEARD}".'
 )
 
 
@@ -56,7 +56,7 @@ async def test_review_and_summary_tell_the_same_story(api):
     assert "Eine Person in Rot kam von links" in text_of(await story_of(admin, language="de"))
     assert "se fue por la derecha" in text_of(await story_of(admin, language="es"))
     summary = await post(admin, "ask", plan={"intent": "summary"})
-    assert summary["sections"][-1]["stories"][0][1:] == story
+    assert summary["sections"][0]["stories"][0][1:] == story
     assert STORY in summary["answer"]
     for direction, count in (("left_to_right", 1), ("right_to_left", 0)):
         plan = {"intent": "count", "further": {"rules": ["door"], "direction": direction}}
@@ -74,7 +74,7 @@ async def test_second_look_at_an_earlier_picture_does_not_hide_the_way_out(api):
     writer, seen = WindowWriter(api.stores.database, VERSION), make_contribution(0, 4)
     await writer.write(result := make_result(4, replace(seen, boxes=(edge,))))
     await writer.add_objects(result.window, [replace(seen, boxes=(middle,))])
-    assert "left the picture on the right" in text_of(await story_of(api.admin()))
+    assert "went off to the right" in text_of(await story_of(api.admin()))
 
 
 async def test_story_has_a_plate_only_for_those_who_may_see_it(api):

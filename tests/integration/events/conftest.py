@@ -10,9 +10,13 @@ from testlib.sample_windows import VERSION
 
 from kilocam.core.database import ControlDatabase, TenantDatabase
 from kilocam.events import EventQueries, WindowWriter, continue_change_numbers
-from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.run.installation.installation import (
+    EVENTS_MIGRATIONS,
+    FLEET_MIGRATIONS,
+    NOTIFICATIONS_MIGRATIONS,
+)
 
-MIGRATIONS = (FLEET_MIGRATIONS, EVENTS_MIGRATIONS)
+MIGRATIONS = (FLEET_MIGRATIONS, EVENTS_MIGRATIONS, NOTIFICATIONS_MIGRATIONS)
 
 
 @dataclass(frozen=True)

@@ -113,7 +113,8 @@ def choose_lead(found: PlanResult, ranked: Sequence[SummaryLine]) -> Sequence[Su
 def describe_lead(found: PlanResult, ranked: Sequence[SummaryLine]) -> str:
     """A sentence for each incident that leads: who, where, when, and why it matters."""
     if lead := choose_lead(found, ranked):
-        return join_parts(*map(_describe_leading, lead))
+        scope = found.when if found.when == translate("in the imported footage") else ""
+        return join_parts(_describe_leading(lead[0], scope), *map(_describe_leading, lead[1:]))
     if found.is_partial:
         return translate("I can't tell whether anything was unusual.")
     where, when = f" {found.where}".rstrip(), f" {found.when}".rstrip()
@@ -122,7 +123,7 @@ def describe_lead(found: PlanResult, ranked: Sequence[SummaryLine]) -> str:
     )
 
 
-def _describe_leading(line: SummaryLine) -> str:
+def _describe_leading(line: SummaryLine, scope: str = "") -> str:
     event = line.event
     place = {"camera": format_camera(event.camera), "time": format_day_and_time(event.start_us)}
     if not event.shows_object:
@@ -133,5 +134,5 @@ def _describe_leading(line: SummaryLine) -> str:
         )
     else:
         text = translate("{one!c} was at {camera}, {time}", one=name_subject(line.facts), **place)
-    reasons = "; ".join(line.importance.describe())
+    text, reasons = f"{text}, {scope}" if scope else text, "; ".join(line.importance.describe())
     return f"{text} ({reasons})." if reasons else f"{text}."

@@ -40,7 +40,7 @@ from kilocam.ask.wording.event_text import (
     quote,
 )
 from kilocam.core.languages import capitalise, translate, translate_count
-from kilocam.core.types.object_classes import SPEECH
+from kilocam.core.types.object_classes import SPEECH, TEXT
 from kilocam.events.reports.digest.anomalies import MIN_DAYS, describe_anomaly
 from kilocam.events.reports.digest.daily_digest import Digest, DigestAnomaly
 from kilocam.events.reports.story.sentences import (
@@ -90,7 +90,8 @@ async def summarise(finder: EventFinder, plan: QuestionPlan) -> Reply:
     ]
     sections = tuple(each for each in parts if each and each.text)
     cited = {event.id: event for each in sections for event in each.events}
-    cited |= {each.id: each for each in [e for e in found.events if e.is_unknown_thing][:_SHOWN]}
+    untold = [each for each in found.events if each.is_unknown_thing or each.label == TEXT]
+    cited |= {each.id: each for each in untold[:_SHOWN]}
     reply = finder.make_reply(found, "\n".join(each.text for each in sections), ())
     if not lead and (
         unusual := next((e for e in sections if e.kind == "unusual" and e.events), None)

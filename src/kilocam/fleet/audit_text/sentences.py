@@ -79,6 +79,7 @@ SENTENCES = {
     "remove_search": translatable("{who} removed the search “{name}”."),
     "mark_reviewed": translatable("{who} changed which events are marked as seen."),
     "mark_events_seen": translatable("{who} changed which events are marked as seen."),
+    "describe_incident": translatable("{who} had an incident described."),
     "mark_seen": translatable("{who} marked incidents."),
     "undo_mark": translatable("{who} took back a mark of incidents."),
     "export_counts": translatable("{who} exported the counts of a day."),

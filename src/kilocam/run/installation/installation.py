@@ -33,11 +33,12 @@ from kilocam.run.installation.local_machine import machine_name
 FLEET_MIGRATIONS = MigrationPackage("fleet")
 EVENTS_MIGRATIONS = MigrationPackage("events", recorded_as="insight")
 OUTPUTS_MIGRATIONS = MigrationPackage("alerts.outputs", recorded_as="streams")
+NOTIFICATIONS_MIGRATIONS = MigrationPackage("alerts.notifications", recorded_as="notifications")
 MIGRATION_PACKAGES = (
     FLEET_MIGRATIONS,
     EVENTS_MIGRATIONS,
     OUTPUTS_MIGRATIONS,
-    MigrationPackage("alerts.notifications", recorded_as="notifications"),
+    NOTIFICATIONS_MIGRATIONS,
     MigrationPackage("recording.evidence", recorded_as="evidence"),
 )
 """Packages with database tables, in the order of their migrations."""

@@ -33,7 +33,11 @@ from kilocam.core.names import NamedCamera
 from kilocam.core.settings import MailSettings
 from kilocam.events import EventsUnavailable, WindowWriter
 from kilocam.events.reports.digest.daily_digest import DigestService
-from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
+from kilocam.run.installation.installation import (
+    EVENTS_MIGRATIONS,
+    FLEET_MIGRATIONS,
+    NOTIFICATIONS_MIGRATIONS,
+)
 
 pytestmark = pytest.mark.asyncio
 NEXT = DAY + timedelta(days=1)
@@ -69,7 +73,7 @@ async def store_day(installation: Installation) -> None:
 @pytest_asyncio.fixture
 async def database(postgres: PostgresServer) -> AsyncIterator[TenantDatabase]:
     installation = await filled_installation(
-        postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS), store_day
+        postgres, (FLEET_MIGRATIONS, EVENTS_MIGRATIONS, NOTIFICATIONS_MIGRATIONS), store_day
     )
     async with installation.database() as database:
         yield database

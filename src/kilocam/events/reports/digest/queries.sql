@@ -56,7 +56,8 @@ select e.* from unnest($2::text[]) asked (of_camera), lateral (
   from event
   where tenant = $1 and camera = of_camera and start >= $3 and start < $4 and class <> all($6::text[])
     and {{is_activity}} and (class = 'person' or not still)
-  order by signs desc, description <> '' desc, ends - start desc limit $5
+  order by signs desc, class = 'person' desc, description <> '' desc, ends - start desc, score desc
+  limit $5
 ) e;
 
 -- name: claim

@@ -97,11 +97,11 @@ async def test_digest_has_anomalies_with_their_best_event(
     ]
     mail = MailSettings(host="localhost", sender="a@shop.example", to=("b@shop.example",))
     for part in write_digest_email(digest, mail, BERLIN, {}).iter_parts():
-        assert "The bear was in view" in part.get_content()
+        assert "An animal was in view" in part.get_content()
         assert "href" not in part.get_content()
     _, html = write_digest_email(digest, mail, BERLIN, {}, "https://shop.example/").iter_parts()
     assert html.get_content().count('<a href="https://shop.example/#/camera/yard?at=') > 1
-    assert f'&amp;event={best.objects[0].event_id}">The bear was in view' in html.get_content()
+    assert f'&amp;event={best.objects[0].event_id}">An animal was in view' in html.get_content()
     assert (digest.compared, digest.unusual_more) == (7, 0)
     assert digest.classes == (("bear", 2), ("person", 1))
     assert digest.cameras == (("yard", 2), ("gate", 1))
