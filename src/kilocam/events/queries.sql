@@ -507,12 +507,19 @@ where indexrelid = to_regclass($1) and indisvalid;
 
 -- name: find_isolated
 -- Up to $4 vectors of a day (`@day`) that a search for themselves does not find, the farthest first.
-select start as start_us, event::text as id from @day own, lateral (
-  select vector::halfvec(0) <=> own.vector::halfvec(0) as distance from @day
+-- Then those twice as far from the next as usual: a search for a similar vector can miss them.
+with checked as materialized (
+  select start, event, nearest > $3 as is_missed, next from @day own, lateral (
+    select min(distance) as nearest, max(distance) as next from (
+      select vector::halfvec(0) <=> own.vector::halfvec(0) as distance from @day
+      where tenant = $1 and model = $2
+      order by vector::halfvec(0) <=> own.vector::halfvec(0) limit 2) two
+  ) found
   where tenant = $1 and model = $2
-  order by vector::halfvec(0) <=> own.vector::halfvec(0) limit 1
-) found
-where tenant = $1 and model = $2 and distance > $3 order by distance desc limit $4;
+)
+select start as start_us, event::text as id from checked
+where is_missed or next > 2 * (select percentile_cont(0.5) within group (order by next) from checked)
+order by is_missed desc, next desc limit $4;
 
 -- name: mark_isolated
 -- Has searches compare some vectors beside the index.
