@@ -105,7 +105,7 @@ def test_summary_begins_at_the_end_of_the_last_visit(phone: Page, system: Runnin
     sent = ask(phone, "what happened since I was away")
     assert parse_time(sent["last_visit"]) == left_s * 1_000_000
     sections = phone.get_by_test_id("summary-section")
-    expect(sections.first).to_contain_text("Gaps")
+    expect(sections.last).to_contain_text("Gaps")
     expect(sections.filter(has_text="misheard")).to_contain_text("No transcript")
     assert find_serious_faults(phone) == []
 

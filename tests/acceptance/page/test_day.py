@@ -44,7 +44,7 @@ def test_day_shows_unusual_events_counts_and_gaps(phone: Page, system: RunningSy
     asked: list[str] = []
 
     def answer(route: Route) -> None:
-        asked.append(route.request.url.partition("/v1/digest")[2])
+        asked.append(route.request.url.partition("/v1/digest")[2].partition("&")[0])
         route.fulfill(json=one_day(day=asked[-1].partition("=")[2]))
 
     phone.route("**/v1/digest*", answer)
@@ -77,6 +77,7 @@ def test_day_page_explains_today_and_deleted_days(page: Page, system: RunningSys
     seen_on = f"{seen:%Y-%m-%d}"
     page.goto(f"{system.url}/#/day/{seen_on}")
     expect(page.get_by_test_id("digest")).to_contain_text("1 elephant")
-    expect(page.get_by_test_id("event").first).to_contain_text("Events of this camera")
+    expect(page.get_by_test_id("digest")).to_contain_text("What matters most")
+    expect(page.get_by_test_id("incident-line").first).to_contain_text("in view")
     expect(page.get_by_test_id("hour")).to_have_count(24)
     expect(page.get_by_test_id("digest")).to_contain_text("Not known yet")

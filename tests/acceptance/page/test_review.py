@@ -187,5 +187,5 @@ def test_clause_of_a_story_opens_its_moment(new_page: NewPage, system: RunningSy
     page = sign_in(new_page(signed_in=False, locale="de-DE"), system, "story")
     seed_installation(system.data, visits(system, "story", "car at yard", 1, (-3, -2)))
     page.goto(f"{system.url}/#/review")
-    page.get_by_test_id("story").get_by_role("link", name="Das Auto war").click()
+    page.get_by_test_id("story").get_by_role("link", name="war").click()
     expect(page).to_have_url(re.compile(r"#/camera/yard\?at=.+&event="))

@@ -10,6 +10,7 @@ from tests.fakes.known_people import switch_on
 from tests.fakes.whole_api import YARD, ok, refused_field
 from tests.integration.alerts.notifications.test_alerts_in_words import LEFT, LEFT_HALF, alerts, see
 from tests.integration.alerts.notifications.test_service import inbox, put_rule
+from tests.integration.api.test_region_questions import compact_client, text_of
 
 from kilocam.core import format_time
 from kilocam.core.settings import MailSettings
@@ -81,6 +82,11 @@ async def test_all_views_lead_with_the_same_incident(api):
         assert [each["kind"] for each in answer["sections"][:2]] == kinds
         assert answer["sections"][0]["lines"][0]["event"]["id"] == visitor
         assert "car" not in answer["sections"][0]["text"]
+
+    async with compact_client(api) as client:
+        rows = text_of(await client.call_tool("find", {"order": "important"})).splitlines()
+    assert "1 important incidents, 2 listed" in rows[0]
+    assert [each.rpartition("(")[2] for each in rows[2:4]] == [f"{'; '.join(why)})", "routine)"]
 
     digest = await DigestService(api.stores.database, zone).build("default", day, {})
     settings = MailSettings(host="mail.test", sender="a@mail.test", to=["b@mail.test"])

@@ -11,6 +11,7 @@ from testlib.page_user import SIZES, Person, launch_chromium
 from tests.fakes.known_people import SAMPLE, find_sample_everywhere, pass_by
 from tests.fakes.linked_sites import serving
 from tests.fakes.whole_api import T0
+from tests.integration.api.test_importance import at_noon
 
 from kilocam.analysis.on_demand import face_worker
 from kilocam.analysis.on_demand.face_worker import FaceWorker
@@ -91,6 +92,7 @@ def enrol_and_remove(owner, url):
     expect(labels).to_have_text(["Face not seen"])
 
 
+@at_noon  # at night, the other incident is more important
 @pytest.mark.parametrize("size", ["desktop", pytest.param("phone", marks=pytest.mark.full)])
 async def test_person_is_enrolled_named_and_removed(api, monkeypatch, size):
     find_sample_everywhere(monkeypatch)

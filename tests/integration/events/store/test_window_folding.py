@@ -221,7 +221,7 @@ async def test_folded_windows_survive_a_dump(env: EventsFixture, tmp_path: Path)
 
 
 async def test_days_from_before_the_upgrade_are_folded(postgres, monkeypatch):
-    installation, migrations = Installation(postgres, MIGRATIONS), MigrationPackage.migrations
+    installation, migrations = Installation(postgres, MIGRATIONS[:2]), MigrationPackage.migrations
 
     def before_folding(package):
         return [each for each in migrations(package) if each.room != "insight" or each.number < 23]
