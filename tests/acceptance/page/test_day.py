@@ -78,6 +78,6 @@ def test_day_page_explains_today_and_deleted_days(page: Page, system: RunningSys
     page.goto(f"{system.url}/#/day/{seen_on}")
     expect(page.get_by_test_id("digest")).to_contain_text("1 elephant")
     expect(page.get_by_test_id("digest")).to_contain_text("What matters most")
-    expect(page.get_by_test_id("incident-line").first).to_contain_text("in view")
+    expect(page.get_by_test_id("incident-line").first.locator("img")).to_be_visible()
     expect(page.get_by_test_id("hour")).to_have_count(24)
     expect(page.get_by_test_id("digest")).to_contain_text("Not known yet")

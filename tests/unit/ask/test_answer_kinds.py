@@ -161,7 +161,7 @@ def test_summary_has_the_important_first_and_folds_routine():
     assert reply.headline.count("(in the small hours;") == 2
     assert sections["important"].events == [at("late", 4), at("night", 3)]
     assert sections["incidents"].events == rare[1:]
-    assert "Also seen: a red animal" in sections["important"].text
+    assert "Also seen: an animal" in sections["important"].text
     assert sections["routine"].text == "Routine: door-0 (9)."
     assert {"bear", "dog", "back", "hello"} <= set(cited(reply))
 

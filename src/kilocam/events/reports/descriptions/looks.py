@@ -29,6 +29,8 @@ _MARGIN = 0.125
 """Beyond that of each crop, as a share of the box: a load is often above or beside its carrier."""
 _MIN_DETAIL_PIXELS = 110
 """Below this, the model gives nearly everybody a backpack."""
+_MIN_SCENE_CONTRAST = 10
+"""In darkness or fog, the model fills the surroundings with a road and cars."""
 _MIN_MOVE = 0.5
 """A share of the object's own size."""
 _APART_US, _NEIGHBOUR_US = 250_000, 700_000
@@ -70,7 +72,11 @@ class IncidentLook:
             jpegs, thing = [crop.jpeg], detected.label
             return {e: await model.caption(jpegs, e.format(thing=thing)) for e in questions}
 
-        questions = agreement.list_questions(detected)
+        scene = await self.crop(sights[len(sights) // 2].at_us, WHOLE_PICTURE)
+        is_lit = scene.contrast >= _MIN_SCENE_CONTRAST
+        questions = [
+            e for e in agreement.list_questions(detected) if is_lit or e != agreement.BESIDE
+        ]
         answers = [await ask(crop, questions) for _, crop in crops]
         if (at := agreement.find_unconfirmed_load(detected, answers)) is not None:
             at_us = crops[at][0].at_us
@@ -78,8 +84,7 @@ class IncidentLook:
             nearest = min(others, key=lambda each: abs(each.at_us - at_us), default=None)
             if nearest and nearest not in sights:
                 answers.append(await ask(await self._crop(nearest), questions))
-        scene = await self.crop(sights[len(sights) // 2].at_us, WHOLE_PICTURE)
-        places = await ask(scene, agreement.PLACE_QUESTIONS)
+        places = await ask(scene, agreement.PLACE_QUESTIONS if is_lit else ())
         return agreement.compose_description(detected, answers, [*places.values()])
 
     async def read_pictures(self) -> list[bytes]:

@@ -148,7 +148,7 @@ def _tell_stay(event: Event, *, is_gone: bool) -> str:
 
 
 def _tell_others(facts: StoryFacts, name_camera: Callable[[str], str]) -> list[StoryClause]:
-    """Parked and doubtful things are left out."""
+    """Without parked and doubtful things, and without colours, which are often wrong here."""
     (main, *others), clauses = facts.events, list[StoryClause]()
     named = {(main.camera, sure_label(main))}
     for each in others:
@@ -156,7 +156,8 @@ def _tell_others(facts: StoryFacts, name_camera: Callable[[str], str]) -> list[S
         if not (each.shows_object and key[1]) or is_parked_thing(each) or key in named:
             continue
         named.add(key)
-        text = _name_many(each, facts) if each.label in facts.several else _name_one(each)
+        plain = replace(each, colours=())
+        text = _name_many(each, facts) if each.label in facts.several else _name_one(plain)
         if each.camera != main.camera:
             text = translate("{what} at {camera}", what=text, camera=name_camera(each.camera))
         text = text if clauses else translate("also seen: {what}", what=text)

@@ -19,6 +19,7 @@ import { ResultCard, Statements, divideResults } from "./Results";
 import { language, t } from "../i18n";
 import "./ask.css";
 
+const MAX_BOLD = 200; // characters; more would fill the screen of a phone
 const PICTURE_WIDTH = 960;
 
 type Props = {
@@ -57,7 +58,7 @@ export function AnswerView(given: Props) {
         )}
         <div aria-live="polite" lang={reply?.language}>
           {isStopped && <p class="dim">{t("Stopped.")}</p>}
-          {headline && <p class={`lines ${reply?.headline ? "headline" : ""}`}>{headline}</p>}
+          {headline && <p class={`lines ${reply?.headline && headline.length <= MAX_BOLD ? "headline" : ""}`}>{headline}</p>}
           {reply && <Statements reply={reply} />}
           {doubt && <p class="doubt">{doubt}</p>}
           {details && isWhole && <p class="lines">{details}</p>}

@@ -18,7 +18,7 @@ export function Reading({ description }: { description?: DescriptionOut | null }
   if (!description) return null;
   const { title, text, model } = description;
   return (
-    <span class="reading" data-testid="reading">
+    <span class="incident-reading" data-testid="reading">
       {title && <b lang="en">{title}</b>} <span lang="en">{text}</span>{" "}
       <small class="dim" title={t("{0} has looked at some pictures. It can be wrong.", model)}>
         <Eye aria-hidden="true" /> {t("A model's reading")}
