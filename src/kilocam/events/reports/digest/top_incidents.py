@@ -1,4 +1,4 @@
-"""Finds the incidents of a day that matter most, with bounded work for each camera."""
+"""Finds the incidents of a day that matter most; only a few likely ones are judged."""
 
 from collections.abc import Mapping
 from dataclasses import replace
