@@ -15,7 +15,8 @@ from kilocam.analysis.on_demand.vision_worker import (
     share_vision_model,
 )
 from kilocam.core.failures import current_failures
-from kilocam.events.kinds.model_states import VISION_MODEL
+from kilocam.events.kinds.model_states import LARGE_VISION_MODEL, VISION_MODEL
+from kilocam.events.reports.descriptions import agreement
 from kilocam.events.visual_search.picture_checks.questions import PictureConditions
 from kilocam.media.codecs import crop_object
 
@@ -56,6 +57,23 @@ async def test_real_model_answers_for_all_api_processes(tmp_path, tmp_path_facto
         assert first.pool.counts.started == 1
     with pytest.raises(WorkerError, match="first API process"):
         await further.ask(jpeg, ["A dog?"])
+
+
+@pytest.mark.full
+async def test_larger_model_is_preferred_and_describes_the_known_picture(tmp_path):
+    jpeg = crop_object(known_picture, (416, 416), (0.0, 0.12, 0.64, 0.87)).jpeg
+    for name in (VISION_MODEL, LARGE_VISION_MODEL):
+        link_model(name, tmp_path)
+    model, detected = LocalVisionModel(tmp_path), agreement.Detected(label="person")
+    async with model.serving():
+        assert model.name() == LARGE_VISION_MODEL
+        asked = {each: PictureConditions.parse(each) for each in FITS}
+        found = {text: e.verdict(await model.ask(jpeg, e.questions)) for text, e in asked.items()}
+        questions = agreement.list_questions(detected)
+        answers = {e: await model.caption([jpeg], e.format(thing="person")) for e in questions}
+    assert found.pop("a worker without a helmet") is not False  # it is unsure
+    assert found.items() <= FITS.items()
+    assert "A person in a jacket" in agreement.compose_description(detected, [answers] * 2, [])
 
 
 async def test_model_is_loaded_in_advance_and_unloaded_when_idle(tmp_path):
