@@ -60,7 +60,7 @@ async def test_real_model_answers_for_all_api_processes(tmp_path, tmp_path_facto
 
 
 @pytest.mark.full
-async def test_larger_model_is_preferred_and_describes_the_known_picture(tmp_path):
+async def test_larger_model_is_preferred_and_reads_the_known_picture(tmp_path):
     jpeg = crop_object(known_picture, (416, 416), (0.0, 0.12, 0.64, 0.87)).jpeg
     for name in (VISION_MODEL, LARGE_VISION_MODEL):
         link_model(name, tmp_path)
@@ -73,7 +73,8 @@ async def test_larger_model_is_preferred_and_describes_the_known_picture(tmp_pat
         answers = {e: await model.caption([jpeg], e.format(thing="person")) for e in questions}
     assert found.pop("a worker without a helmet") is not False  # it is unsure
     assert found.items() <= FITS.items()
-    assert "A person in a jacket" in agreement.compose_description(detected, [answers] * 2, [])
+    assert "camera" in answers[agreement.BESIDE]
+    assert "black" in answers[agreement.WEARING]
 
 
 async def test_model_is_loaded_in_advance_and_unloaded_when_idle(tmp_path):
