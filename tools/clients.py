@@ -264,6 +264,8 @@ def _command_option(name: str, field: FieldInfo) -> str:
     if field.annotation is bool:
         flag = f"no-{flag}" if field.default else flag
         kind = f"flag_value={not field.default}, default=None"
+    elif isinstance(field.default, dict):
+        kind = "metavar='CLASS=NUMBER,...'"
     else:
         choices = list(get_args(field.annotation))
         kind = f"type=click.Choice({choices})" if choices else f"type={field.annotation.__name__}"

@@ -4,11 +4,12 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
+from kilocam.analysis.detection.filtered_events import FilteringTracker
 from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH
 from kilocam.analysis.detection.picture_analysis import PictureAnalysis, PictureOptions
 from kilocam.analysis.detection.stage_counter import StageCounter
-from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.core import CameraKey, Detection
+from kilocam.core.types.object_filters import NO_FILTERS, ObjectFilters
 
 STEP_US = 250_000
 YARD = np.random.default_rng(1).integers(100, 120, (HEIGHT, WIDTH)).astype(np.uint8)
@@ -86,6 +87,7 @@ class DrawnCamera:
     """Analyses four pictures a second."""
 
     labels: frozenset[str] | None = None
+    filters: ObjectFilters = NO_FILTERS
     is_infra_red: bool = False
     at_us: int = 1_000_000_000
     detector: _Detector = field(default_factory=_Detector)
@@ -94,7 +96,7 @@ class DrawnCamera:
     verdicts: set = field(default_factory=set)
 
     def __post_init__(self):
-        self._tracker = Tracker(CameraKey("default", "yard"))
+        self._tracker = FilteringTracker(CameraKey("default", "yard"), filters=self.filters)
         self._analysis = PictureAnalysis(
             self.detector,
             self._tracker,
@@ -115,7 +117,8 @@ class DrawnCamera:
             self._analysis.analyse(
                 self._draw(patches), is_first=is_first, must_detect=self.at_us % 10_000_000 == 0
             )
-            self.verdicts |= {b.verdict for p in self._analysis.take_analysed() for b in p.boxes}
+            pictures = self._tracker.explain(self._analysis.take_analysed())
+            self.verdicts |= {b.verdict for p in pictures for b in p.boxes}
             for each in self._tracker.findings():
                 if each.label == "person" or not each.still or each.event_id in self.events:
                     self.events[each.event_id] = each

@@ -51,4 +51,16 @@ CAMERA_OPTIONS: dict[str, Callable[[_Command], _Command]] = {
         default=None,
         help="Make no transcripts of speech.",
     ),
+    "min_score": click.option(
+        "--min-score",
+        "min_score",
+        metavar="CLASS=NUMBER,...",
+        help="Least score of an event by class, such as person=0.6,vehicle=0.5.",
+    ),
+    "min_area": click.option(
+        "--min-area",
+        "min_area",
+        metavar="CLASS=NUMBER,...",
+        help="Least share of the picture that its box covers, such as vehicle=0.01.",
+    ),
 }

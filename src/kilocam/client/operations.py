@@ -439,6 +439,8 @@ class ClientOperations:
         health: bool = ...,
         ocr: bool = ...,
         speech: bool = ...,
+        min_score: dict[str, float] = ...,
+        min_area: dict[str, float] = ...,
         id: str = ...,
         detect_url: str = ...,
         transport: Literal["auto", "tcp", "udp", "http", "websocket"] = ...,
@@ -478,6 +480,8 @@ class ClientOperations:
         health: bool = ...,
         ocr: bool = ...,
         speech: bool = ...,
+        min_score: dict[str, float] = ...,
+        min_area: dict[str, float] = ...,
         detect_url: str = ...,
         transport: Literal["auto", "tcp", "udp", "http", "websocket"] = ...,
         keep: str | None = ...,
@@ -1263,6 +1267,12 @@ class ClientOperations:
     @operation("GET", "/v1/cameras/{id}/corrections/{event_id}/picture.jpg")
     def get_correction_picture(self, *, id: str, event_id: str) -> bytes:
         """Get the picture of a corrected object."""
+
+    @operation("GET", "/v1/cameras/{id}/filter-preview")
+    def preview_object_filters(
+        self, *, id: str, min_score: str = ..., min_area: str = ...
+    ) -> schemas.FilterPreview:
+        """List the past events that least scores and sizes would have left out."""
 
     @operation("GET", "/v1/cameras/{id}/crop.jpg")
     def get_crop(self, *, id: str, at: str, part: str = ...) -> bytes:

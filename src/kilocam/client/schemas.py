@@ -853,6 +853,8 @@ class CameraOut(TypedDict):
     health: NotRequired[bool]
     ocr: NotRequired[bool]
     speech: NotRequired[bool]
+    min_score: NotRequired[dict[str, float]]
+    min_area: NotRequired[dict[str, float]]
     id: str
     name: str
     groups: list[str]
@@ -1634,6 +1636,16 @@ CorrectionOut = TypedDict(
 class CorrectionList(TypedDict):
     items: list[CorrectionOut]
     next_cursor: str | None
+
+
+LeftOutEvent = TypedDict(
+    "LeftOutEvent", {"id": str, "class": str, "start": str, "score": float, "area": float}
+)
+
+
+class FilterPreview(TypedDict):
+    checked: int
+    left_out: list[LeftOutEvent]
 
 
 class IgnoredAreaOut(TypedDict):

@@ -137,9 +137,17 @@ where tenant = $1 and definition->>'kind' = 'zone' and definition->'classes' ? $
 order by camera, name;
 
 -- name: rules_version
--- Changes whenever a rule of the tenant does.
-select count(*) || '/' || coalesce(sum(version + extract(epoch from updated)), 0) from rule
-where tenant = $1;
+-- Changes whenever a rule of the tenant does, or a camera with object filters.
+select count(*) || '/' || coalesce(sum(version + extract(epoch from updated)), 0) from (
+  select version, updated from rule where tenant = $1
+  union all
+  select version, updated from camera where tenant = $1 and options ?| '{min_score,min_area}'
+) versions;
+
+-- name: object_filters
+-- The least scores and sizes of the cameras that have any.
+select id, options->'min_score' as scores, options->'min_area' as areas from camera
+where tenant = $1 and options ?| '{min_score,min_area}';
 
 -- name: rules
 -- The rules of one camera by name.

@@ -31,6 +31,7 @@ from kilocam.core.types.camera_rules import (
     rules_using_zone,
 )
 from kilocam.core.types.object_classes import PACKAGE
+from kilocam.core.types.object_filters import ObjectFilters
 from kilocam.fleet.documents import Document, DocumentStore
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest
 from kilocam.fleet.event_sourcing import RULE_PUT, RULE_REMOVED, append_event, tenant_transaction
@@ -115,6 +116,12 @@ async def load_ignore_rules(transaction: Transaction, tenant: str) -> Mapping[st
     return {name: _parse_rows(name, own) for name, own in groupby(rows, itemgetter("camera"))}
 
 
+async def load_object_filters(transaction: Transaction, tenant: str) -> Mapping[str, ObjectFilters]:
+    """The least scores and sizes of the cameras that have any, in a transaction of their tenant."""
+    rows = await transaction.fetch(_SQL["object_filters"], tenant)
+    return {row["id"]: ObjectFilters(row["scores"] or {}, row["areas"] or {}) for row in rows}
+
+
 async def load_parcel_areas(
     transaction: Transaction, tenant: str
 ) -> Mapping[str, Sequence[ParcelArea]]:
@@ -129,7 +136,7 @@ async def load_parcel_areas(
 
 
 async def load_rules_version(transaction: Transaction, tenant: str) -> str:
-    """A text that changes with the rules of a tenant."""
+    """A text that changes with the rules and object filters of a tenant."""
     return str(await transaction.fetchval(_SQL["rules_version"], tenant))
 
 

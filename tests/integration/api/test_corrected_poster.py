@@ -88,6 +88,16 @@ async def test_corrected_poster_stays_one_event_and_a_visitor_stays_a_person(api
     assert [each["class"] for each in await analyst.analyse(4, 5)] == ["dog", "person"]
 
 
+async def test_least_size_leaves_out_the_poster_as_its_preview_says(api):
+    [poster, man] = await Analyst(api).analyse(0, 1, 4)
+    sizes = [each["box"][2] * each["box"][3] for each in (poster, man)]
+    limit = {"min_area": f"person={sum(sizes) / 2}"}
+    preview = ok(await api.admin().get("/v1/cameras/gate/filter-preview", params=limit))
+    assert (preview["checked"], [e["id"] for e in preview["left_out"]]) == (2, [poster["id"]])
+    ok(await api.admin().patch("/v1/cameras/gate", json=limit))
+    assert [each["box"] for each in await Analyst(api).analyse(0, 1, 4)] == [man["box"]]
+
+
 async def test_ignored_area_makes_no_event(api):
     area = {"polygon": [[0.2, 0.6], [0.55, 0.6], [0.55, 0.9], [0.2, 0.9]]}
     ok(await api.admin().put("/v1/cameras/gate/ignored-areas/wall", json=area))

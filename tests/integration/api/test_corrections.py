@@ -185,3 +185,43 @@ async def test_site_gets_the_corrections_and_areas_of_its_cameras(postgres, tmp_
             assert ok(await client.get(f"{camera}/rules"))["items"] == []  # for released clients
         ok(await ann.delete(f"{here}/ignored-areas/street"))
         assert ok(await site.admin().get("/v1/cameras/gate/ignored-areas"))["items"] == []
+
+
+async def test_object_filters_reach_analysis_and_a_csv_file_and_are_removed(api):
+    clock, admin, path = FakeClock(), api.admin(), "/v1/cameras/gate"
+    cache = CorrectionCache(api.stores.database, clock)
+
+    async def limits():
+        clock.advance(5 * S)
+        return (await cache.of_camera(GATE)).filters.limits_of("car")
+
+    assert await limits() == (0, 0)
+    ok(await admin.patch(path, json={"min_score": {"car": 0.6}, "min_area": "Vehicle = 0.01"}))
+    assert await limits() == (0.6, 0.01)
+    exported = (await admin.get("/v1/cameras.csv")).content
+    ok(await admin.patch(path, json={"min_score": {}}))
+    assert await limits() == (0, 0.01)
+    ok(await admin.patch(path, json={"min_area": {}}))
+    assert await limits() == (0, 0)
+    ok(await admin.post("/v1/cameras.csv", content=exported, headers={"Content-Type": "text/csv"}))
+    assert ok(await admin.get(path))["min_area"] == {"vehicle": 0.01}
+    assert await limits() == (0.6, 0.01)
+    for wrong in ("0.6", "cart=0.6", "car=60", "car=nan", "unknown=0.5"):
+        limit = {"min_score": wrong}
+        for answer in (
+            await admin.patch(path, json=limit),
+            await admin.get(f"{path}/filter-preview", params=limit),
+        ):
+            assert refused_field(answer).startswith("min_score")
+
+
+async def test_preview_has_only_the_cameras_own_events_of_limited_classes(api):
+    mine, _ = [await api.see(key) for key in (GATE, YARD)]
+
+    async def preview(**limits):
+        found = ok(await api.admin().get("/v1/cameras/gate/filter-preview", params=limits))
+        return found["checked"], [each["id"] for each in found["left_out"]]
+
+    assert await preview(min_score="person=1") == (1, [mine])
+    assert await preview(min_score="person=0.3", min_area="person=0.001") == (1, [])
+    assert await preview(min_score="dog=1") == await preview() == (0, [])

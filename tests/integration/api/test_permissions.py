@@ -65,7 +65,7 @@ TABLE = [
         remove_case add_case_note get_kept_clip export_case share_case revoke_share_link"""),
     (GATE_OPERATORS, OPERATORS, "get_card get_device add_event"),
     (GATE_OPERATORS, OPERATORS, """correct_event undo_correction list_corrections
-        get_correction_picture put_ignored_area remove_ignored_area"""),
+        get_correction_picture put_ignored_area remove_ignored_area preview_object_filters"""),
     (PEOPLE, VIEWERS, "list_ignored_areas"),
     (PEOPLE, VIEWERS, "list_state_boxes get_state_history"),
     (GATE_OPERATORS, OPERATORS, """add_state_box remove_state_box offer_state_pictures

@@ -1,4 +1,4 @@
-"""Gives each task of analysis the corrections and ignored areas of its camera."""
+"""Gives each task of analysis the corrections, ignored areas and object filters of its camera."""
 
 import asyncio
 from collections import defaultdict
@@ -12,12 +12,18 @@ from kilocam.core import CameraKey, Clock
 from kilocam.core.database import DatabaseError, TenantDatabase, Transaction, UnknownTenant
 from kilocam.core.failures import task_failure
 from kilocam.core.types.camera_rules import Ignore, ParcelArea
+from kilocam.core.types.object_filters import NO_FILTERS
 from kilocam.events.corrections.store import load_corrections_version, load_event_corrections
 from kilocam.events.kinds.corrections import IgnoredArea
 from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.rules.track_rules import rule_labels
 from kilocam.events.state_boxes.store import load_boxes_version, load_state_boxes
-from kilocam.fleet.rules import load_ignore_rules, load_parcel_areas, load_rules_version
+from kilocam.fleet.rules import (
+    load_ignore_rules,
+    load_object_filters,
+    load_parcel_areas,
+    load_rules_version,
+)
 
 _FRESH_US = 2_000_000
 _RETRY_US = 10_000_000
@@ -103,16 +109,18 @@ async def _load_taught_boxes(transaction: Transaction, tenant: str) -> dict[str,
 async def _load(transaction: Transaction, tenant: str) -> dict[str, CameraCorrections]:
     events = await load_event_corrections(transaction, tenant)
     rules = await load_ignore_rules(transaction, tenant)
+    filters = await load_object_filters(transaction, tenant)
     return {
         camera: CameraCorrections(
             events=tuple(events.get(camera, ())),
+            filters=filters.get(camera, NO_FILTERS),
             areas=tuple(
                 IgnoredArea(polygon=e.test.polygon, labels=rule_labels(e), schedule=e.schedule)
                 for e in rules.get(camera, ())
                 if isinstance(e.test, Ignore)
             ),
         )
-        for camera in {*events, *rules}
+        for camera in {*events, *rules, *filters}
     }
 
 

@@ -19,6 +19,7 @@ from kilocam.analysis.detection.tracking.places import neighbour_steps
 from kilocam.analysis.pictures import Picture, box_slices
 from kilocam.core import Detection
 from kilocam.core.types.geometry import Box, contains, intersection, iou
+from kilocam.core.types.object_filters import NO_FILTERS, ObjectFilters
 from kilocam.events.kinds.analysed_pictures import Verdict
 from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 from kilocam.events.kinds.corrections import EventCorrection, IgnoredArea
@@ -49,9 +50,11 @@ class CameraCorrections:
     areas: tuple[IgnoredArea, ...] = ()
     events: tuple[EventCorrection, ...] = ()
     """The newest first, because it decides if several fit."""
+    filters: ObjectFilters = NO_FILTERS
+    """They remove no detection, but hold events back (`filtered_events.py`)."""
 
     def __bool__(self) -> bool:
-        return bool(self.areas or self.events)
+        return bool(self.areas or self.events or self.filters)
 
     def apply(
         self, found: Sequence[Detection], picture: Picture

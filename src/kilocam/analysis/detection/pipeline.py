@@ -16,13 +16,13 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 
 from kilocam.analysis.detection.corrections import NO_CORRECTIONS, CameraCorrections
+from kilocam.analysis.detection.filtered_events import FilteringTracker
 from kilocam.analysis.detection.motion.motion_detection import Background, Grey
 from kilocam.analysis.detection.motion.residual_check import Marks, ResidualCheck, ResidualState
 from kilocam.analysis.detection.picture_analysis import PictureAnalysis, PictureOptions
 from kilocam.analysis.detection.pixel_blocks import PixelBlocks, sample_blocks
 from kilocam.analysis.detection.plugins import Detector
 from kilocam.analysis.detection.stage_counter import StageCounter, StageCounts
-from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
 from kilocam.analysis.detection.window_pictures import PictureCursor, earliest_sample_us
 from kilocam.analysis.errors import FootageError
@@ -334,12 +334,13 @@ class _Analysis:
         self._blocks: PixelBlocks | None = None
         self.stages = StageCounter(time.process_time_ns, progress.stages if progress else {})
         first = self.continued.window if self.continued else task.window
-        self.tracker: Tracker = (
+        self.tracker: FilteringTracker = (
             # The tracker was pickled by an earlier analysis and stored by the parent process.
             pickle.loads(task.state.tracker)  # noqa: S301
             if task.state.tracker
-            else Tracker(task.key, _event_kind(task), window_us=first.start_us)
+            else FilteringTracker(task.key, _event_kind(task), window_us=first.start_us)
         )
+        self.tracker.filters = task.corrections.filters
         self._pictures = PictureAnalysis(
             detector,
             self.tracker,
@@ -505,7 +506,7 @@ class _Analysis:
 
     def _progress(self) -> WindowProgress:
         """It takes the counts and pictures that no findings have yet."""
-        pictures = (*self._unstored_pictures, *self._pictures.take_analysed())
+        pictures = (*self._unstored_pictures, *self.tracker.explain(self._pictures.take_analysed()))
         self._unstored_pictures = ()
         return WindowProgress(
             analysed_us=self._analysed_us,

@@ -18,6 +18,7 @@ from kilocam.core import ConfigError, check_id, format_duration, redact_camera_u
 from kilocam.core.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_options import CameraOptions
+from kilocam.core.types.object_filters import format_limits
 from kilocam.events.retention.preview import (
     FootageLossOut,
     PlannedChange,
@@ -318,18 +319,17 @@ def _cells(camera: Camera, details: CameraDetails) -> _Cells:
         "labels": ", ".join(details.labels),
         "keep": format_duration(camera.keep_us) if camera.keep_us else "",
         "weight": f"{camera.weight:g}",
-        "enabled": _yes_or_no(camera.enabled),
+        "enabled": _cell(camera.enabled),
         "detect_url": camera.detect_url,
         "transport": camera.transport,
-        **{
-            name: _yes_or_no(value) if isinstance(value, bool) else str(value)
-            for name, value in camera.options
-        },
+        **{name: _cell(value) for name, value in camera.options},
     }
 
 
-def _yes_or_no(value: bool) -> str:
-    return "yes" if value else "no"
+def _cell(value: object) -> str:
+    if isinstance(value, bool):
+        return "yes" if value else "no"
+    return format_limits(value) if isinstance(value, dict) else str(value)
 
 
 def _request(

@@ -162,7 +162,7 @@ def show(
         return
     status = found.pop("status")
     for name, value in {**found, **status}.items():
-        if value not in (None, ""):
+        if value not in (None, "", {}):
             click.echo(f"{name:15} {one_line(value)}")
     if streams is not None:
         click.echo("\n".join(["", *stream_lines(streams)]))

@@ -10,6 +10,8 @@ from urllib.parse import urlsplit
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
+from kilocam.core.types.object_filters import AreaLimits, ScoreLimits
+
 Transport = Literal["auto", "tcp", "udp", "http", "websocket"]
 """How the packets of an RTSP session travel."""
 
@@ -83,6 +85,26 @@ class CameraOptions(BaseModel):
         Field(description="Speech is turned into a transcript."),
         CommandHelp("Make no transcripts of speech."),
     ] = True
+    min_score: Annotated[
+        ScoreLimits,
+        Field(
+            description="By class or group, the score from 0 to 1 that an object must reach to get "
+            "an event, such as `{person = 0.6}`."
+        ),
+        CommandHelp("Least score of an event by class, such as person=0.6,vehicle=0.5."),
+    ] = {}
+    min_area: Annotated[
+        AreaLimits,
+        Field(
+            description="By class or group, the share of the picture that its box must cover at "
+            "that moment, such as `{vehicle = 0.01}`."
+        ),
+        CommandHelp("Least share of the picture that its box covers, such as vehicle=0.01."),
+    ] = {}
+
+    def __hash__(self) -> int:
+        """Dictionaries have no hash, but cameras are keys."""
+        return hash((self.record, self.onvif_url))
 
     @property
     def options(self) -> "CameraOptions":

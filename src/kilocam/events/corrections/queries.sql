@@ -95,3 +95,26 @@ select count(*) || '/' || coalesce(sum(extract(epoch from at)), 0) from correcti
 select camera, event::text as event_id, label, at as made_us, box, pattern, grid from correction
 where tenant = $1 and (pattern is not null or at > now() - interval '1 day')
 order by at desc;
+
+-- name: left_out
+-- Whether no box of an event has the least score and area, which $3 has by label. It takes the 500
+-- newest events of these labels among a camera's last 5000, and 1000 contributions of each.
+select id::text, class as label, start as start_us, e.score, seen.area, seen.is_left_out
+from (
+  select * from (
+    select id, class, start, score from event where tenant = $1 and camera = $2
+    order by start desc, id desc limit 5000
+  ) newest where $3::jsonb ? class order by start desc, id desc limit 500
+) e, lateral (
+  select max(area) as area, not bool_or(
+    (sight->>1)::float8 >= coalesce(($3->label->>0)::float8, 0)
+    and area >= coalesce(($3->label->>1)::float8, 0)) as is_left_out
+  from (
+    select label, sights from contribution c
+    where c.tenant = $1 and c.event = e.id and c.sense in ('seen', 'sought')
+      and c.start >= e.start - interval '2 hours'
+    limit 1000
+  ) c, jsonb_array_elements(sights) sight,
+  lateral (select (sight->2->>2)::float8 * (sight->2->>3)::float8 as area) box
+) seen
+where seen.is_left_out is not null order by start desc, e.id desc;

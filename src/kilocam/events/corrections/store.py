@@ -15,6 +15,8 @@ from kilocam.core import HOUR_US, SECOND_US, CameraKey, Window
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.geometry import Box, iou
+from kilocam.core.types.object_classes import SEEN_LABELS
+from kilocam.core.types.object_filters import ObjectFilters
 from kilocam.events.columns import load_event_queries
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.kinds.analysis_results import TimedBox
@@ -93,6 +95,12 @@ class CorrectionStore:
         """The correction of an event, if it has one."""
         async with event_transaction(self._database, key.tenant) as transaction:
             return await _find(transaction, key, event_id)
+
+    async def preview(self, key: CameraKey, filters: ObjectFilters) -> Sequence[Row]:
+        """The newest events of the classes with a limit, and whether `filters` leave each out."""
+        limits = {label: each for label in SEEN_LABELS if any(each := filters.limits_of(label))}
+        async with event_transaction(self._database, key.tenant) as transaction:
+            return await transaction.fetch(_SQL["left_out"], key.tenant, key.camera, limits)
 
     async def page(self, key: CameraKey, cursor: str | None, limit: int) -> ResultPage[Correction]:
         """A camera's corrections, newest first; raises `InvalidEventRequest` for a bad cursor."""

@@ -23,6 +23,8 @@ class Verdict(StrEnum):
     """Another box shows the same object."""
     CLASS_OFF = "class_off"
     """Its class is switched off for the camera."""
+    FILTERED = "filtered"
+    """Its object has not had the camera's least score and size for its class."""
     IGNORED_AREA = "ignored_area"
     DISMISSED = "dismissed"
     """A user has dismissed what looks like this at this place."""

@@ -15,11 +15,13 @@ from kilocam.cameras.setup.csv_import import _request
 from kilocam.cli.api_client import ApiClient
 from kilocam.cli.commands.camera import camera
 from kilocam.core.types.camera_options import CameraOptions
+from kilocam.core.types.object_classes import OBJECT_GROUPS
 from kilocam.fleet import read_camera_csv, write_camera_csv
 
 FORM = Path(kilocam.__file__).parent / "api/web/page/src/settings/CameraFields.tsx"
 ADDRESSES = {"url": "rtsp://gate/main", "detect_url": "rtsp://gate/sub"}
 FIELDS = CameraOptions.model_fields
+LIMITS = [name for name, field in FIELDS.items() if field.default == {}]
 each_option = pytest.mark.parametrize("name", FIELDS)
 
 
@@ -27,6 +29,8 @@ def other_value(name: str) -> object:
     default, choices = FIELDS[name].default, get_args(FIELDS[name].annotation)
     if isinstance(default, bool):
         return not default
+    if name in LIMITS:
+        return "dog=0.5"
     return next((each for each in choices if each != default), "http://gate/onvif")
 
 
@@ -55,10 +59,22 @@ def test_csv_file_carries_the_option(name):
     [row] = read_camera_csv(
         write_camera_csv([{"id": "gate", **ADDRESSES, name: cell}])
     ).rows.values()
-    assert _request(parse_input, "gate", row, None).as_json() == {name: value}
+    stored = {"dog": 0.5} if name in LIMITS else value
+    assert _request(parse_input, "gate", row, None).as_json() == {name: stored}
 
 
-@each_option
+def test_form_of_the_page_has_the_limits_of_all_classes():
+    form = FORM.with_name("FilterFields.tsx").read_text()
+    names, *classes = re.findall(r"const (?:NAMES|USUAL|OTHERS) =([^;]*?)(?: as const)?;", form)
+    assert re.findall(r"\w+", names) == LIMITS
+    assert set(re.findall(r"\w+", "".join(classes))) == set(OBJECT_GROUPS)
+
+
+def test_options_with_limits_can_be_keys():
+    assert CameraOptions(min_score="dog=0.5") not in {CameraOptions()}
+
+
+@pytest.mark.parametrize("name", [name for name in FIELDS if name not in LIMITS])
 def test_form_of_the_page_shows_and_sends_the_option(name):
     form = FORM.read_text()
     shown = re.search(rf'name="{name}"|choice\("{name}", (\w+)\)', form)

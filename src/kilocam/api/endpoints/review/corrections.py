@@ -1,4 +1,4 @@
-"""Endpoints that correct the class of an event, or dismiss it."""
+"""Endpoints that correct the class of an event, dismiss it, or try object filters on events."""
 
 from contextlib import suppress
 from typing import Annotated
@@ -11,7 +11,9 @@ from kilocam.api.endpoints.events.events import Limit
 from kilocam.api.endpoints.review.seen_events import name_actor
 from kilocam.core import CameraKey, EventSource, format_time
 from kilocam.core.types.api_model import ApiModel, CameraId, Nothing
+from kilocam.core.types.camera_options import CameraOptions
 from kilocam.core.types.object_classes import CAMERA_GROUPS, DETECTOR_LABELS, KIND_OF
+from kilocam.core.types.object_filters import AreaLimits, ObjectFilters, ScoreLimits, text_of
 from kilocam.events import Event, EventQueries, EventsNotFound
 from kilocam.events.corrections.store import (
     Correction,
@@ -80,6 +82,31 @@ class CorrectionList(ApiModel):
 
     items: list[CorrectionOut]
     next_cursor: str | None
+
+
+class PreviewFilters(ApiModel):
+    """A camera, and the settings to try."""
+
+    id: CameraId
+    min_score: Annotated[str, text_of(ScoreLimits), Field(description="Such as `person=0.6`.")] = ""
+    min_area: Annotated[str, text_of(AreaLimits), Field(description="Such as `car=0.01`.")] = ""
+
+
+class LeftOutEvent(ApiModel):
+    """An event that the filters would have prevented."""
+
+    id: str
+    label: Annotated[str, Field(alias="class")]
+    start: str
+    score: Annotated[float, Field(description="Its highest score.")]
+    area: Annotated[float, Field(description="Its largest box, as a share of the picture.")]
+
+
+class FilterPreview(ApiModel):
+    """What the filters would have done to a camera's newest events."""
+
+    checked: Annotated[int, Field(description="Events of the classes with a limit; at most 500.")]
+    left_out: Annotated[list[LeftOutEvent], Field(description="Newest first.")]
 
 
 class CorrectionEndpoints(EndpointSet):
@@ -168,6 +195,33 @@ class CorrectionEndpoints(EndpointSet):
             crop, _ = await self._playback.crop(key, correction.best_us, correction.box, view)
             jpeg = crop.jpeg
         return BinaryAnswer(content_type="image/jpeg", body=jpeg, headers=dict(_HEADERS))
+
+    @endpoint(
+        name="preview_object_filters",
+        summary="List the past events that least scores and sizes would have left out.",
+        method="GET",
+        path="/v1/cameras/{id}/filter-preview",
+        needs=Role.OPERATOR,
+        reach=Reach.CAMERA,
+        runs="at_analysis",
+    )
+    async def preview(self, caller: Caller, given: PreviewFilters) -> FilterPreview:
+        """Changes nothing."""
+        key = await self._cameras.key(caller.tenant, given.id)
+        tried = CameraOptions.model_validate(given.model_dump())
+        rows = await self._store.preview(key, ObjectFilters(tried.min_score, tried.min_area))
+        left_out = [
+            LeftOutEvent(
+                id=row["id"],
+                label=row["label"],
+                start=format_time(row["start_us"]),
+                score=row["score"],
+                area=row["area"],
+            )
+            for row in rows
+            if row["is_left_out"]
+        ]
+        return FilterPreview(checked=len(rows), left_out=left_out)
 
     async def _load_object(self, key: CameraKey, event_id: str) -> Event:
         with suppress(EventsNotFound):  # the same answer as for an event of another camera

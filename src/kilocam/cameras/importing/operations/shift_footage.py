@@ -189,8 +189,8 @@ class FootageShifter(ImportSteps):
         await fleet.ensure_camera(tenant, new, actor=actor)
         await fleet.documents.put(tenant, details.replace(id=new, name=name))
         source = await fleet.camera(tenant, old)
-        switches = {"ocr": source.options.ocr, "speech": source.options.speech}
-        change = CameraChange(keep_us=source.keep_us, options=switches)
+        options = source.options.model_dump(include={"ocr", "speech", "min_score", "min_area"})
+        change = CameraChange(keep_us=source.keep_us, options=options)
         await fleet.update_camera(tenant, new, change, actor=actor)
         for kept in await fleet.documents.list(tenant, StoredRetentionRule, [f"camera/{old}"]):
             await fleet.documents.put(tenant, kept.replace(id=f"camera/{new}", declared=False))

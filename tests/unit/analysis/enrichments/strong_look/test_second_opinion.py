@@ -23,6 +23,7 @@ from kilocam.analysis.enrichments.strong_look.unknown_queue import PAUSES_US, Un
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey, Detection, SystemClock, Window
 from kilocam.core.types.object_classes import UNKNOWN
+from kilocam.core.types.object_filters import ObjectFilters
 from kilocam.events.kinds.analysis_results import Contribution, EmbeddingOutcome, TimedBox
 from kilocam.events.kinds.corrections import IgnoredArea
 
@@ -150,6 +151,20 @@ async def ignore_cars(_: CameraKey) -> CameraCorrections:
     return CameraCorrections(areas=(IgnoredArea(polygon=everywhere, labels=frozenset({"car"})),))
 
 
+async def want_large(_: CameraKey) -> CameraCorrections:
+    return CameraCorrections(filters=ObjectFilters(min_area={"vehicle": 0.03, "person": 0.03}))
+
+
+@pytest.mark.asyncio
+async def test_strong_detector_opens_no_event_below_the_least_size() -> None:
+    large = (0.6, 0.2, 0.2, 0.5)
+    parts = Parts([detection("person", 0.95), detection("person", 0.95, large)])
+    async with running(parts, None, corrections=want_large) as service:
+        service.looked(summary(has_motion=True))
+        await until(lambda: parts.stored)
+    assert [each.best.box for _, each in parts.stored] == [large]
+
+
 @pytest.mark.asyncio
 @pytest.mark.parametrize(
     ("text", "known", "options"),
@@ -159,8 +174,9 @@ async def ignore_cars(_: CameraKey) -> CameraCorrections:
         ("a person", [event(1, "person", (0.28, 0.4, 0.1, 0.2))], {}),
         ("a deer", [], {"labels": lambda _: frozenset({"person", "dog", UNKNOWN})}),
         ("a car seen from above", [], {"corrections": ignore_cars}),
+        ("a car seen from above", [], {"corrections": want_large}),
     ],
-    ids=["scenery", "before a parked car", "shadow", "class is off", "ignored area"],
+    ids=["scenery", "before a parked car", "shadow", "class is off", "ignored area", "small"],
 )
 async def test_a_thing_stays_unknown(text: str, known: list, options: dict) -> None:
     parts = Parts()

@@ -89,7 +89,7 @@ export type DeviceOut = { state: "off" | "connecting" | "connected" | "failed"; 
 export type CameraFaultOut = { class: string; text: string; start: string; event_id: string; };
 export type CameraStatusOut = { state: string; since: string | null; reason: string; bitrate_bps: number; fps: number; last_packet_at: string | null; faults?: Array<CameraFaultOut>; transport?: string; lost_packets?: number; pipeline?: string; sub_stream_problem?: string; cause?: string; };
 export type ImportedFootageOut = { start: string; end: string; last_start: string; };
-export type CameraOut = { record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; id: string; name: string; groups: Array<string>; labels: Array<string>; classes: Array<string>; tenant: string; url: string; detect_url: string; transport: string; keep: string | null; enabled: boolean; weight: number; declared: boolean; version: number; created: string; updated: string; status: CameraStatusOut; site?: string; site_allows?: string; has_address?: boolean; imported?: ImportedFootageOut | null; };
+export type CameraOut = { record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; min_score?: Record<string, number>; min_area?: Record<string, number>; id: string; name: string; groups: Array<string>; labels: Array<string>; classes: Array<string>; tenant: string; url: string; detect_url: string; transport: string; keep: string | null; enabled: boolean; weight: number; declared: boolean; version: number; created: string; updated: string; status: CameraStatusOut; site?: string; site_allows?: string; has_address?: boolean; imported?: ImportedFootageOut | null; };
 export type CameraList = { items: Array<CameraOut>; next_cursor: string | null; };
 export type CameraStateOut = { id: string; status: CameraStatusOut; };
 export type FleetStatusOut = { items: Array<CameraStateOut>; next_cursor: string | null; };
@@ -190,6 +190,8 @@ export type CoverageOut = { cameras: number; looked: number; skipped: Record<str
 export type DigestOut = { silent_regions?: Array<string>; day: string; from: string; to: string; whole: boolean; unusual: Array<UnusualOut>; unusual_more: number; compared: number; incidents?: Array<IncidentLineOut>; events: number; classes: Array<ClassCount>; cameras: Array<CameraCount>; coverage: CoverageOut; note?: string; };
 export type CorrectionOut = { event_id: string; camera: string; detected: string; class: string | null; is_remembered: boolean; start: string; best: string; box: Array<number>; by: string; at: string; };
 export type CorrectionList = { items: Array<CorrectionOut>; next_cursor: string | null; };
+export type LeftOutEvent = { id: string; class: string; start: string; score: number; area: number; };
+export type FilterPreview = { checked: number; left_out: Array<LeftOutEvent>; };
 export type IgnoredAreaOut = { polygon: Array<Array<number>>; classes?: Array<string>; schedule?: Schedule | null; name: string; title: string; };
 export type IgnoredAreaList = { items: Array<IgnoredAreaOut>; next_cursor?: null; };
 export type ClassTallyOut = { class: string; events: number; at_once: number; };
@@ -327,10 +329,10 @@ export type Operations = {
   remove_preset: [{ id: string; preset: string; }, PresetOut];
   get_device: [{ id: string; }, DeviceOut];
   list_cameras: [{ cursor?: string | null; limit?: number; }, CameraList];
-  add_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; id?: string; detect_url?: string; transport?: "auto" | "tcp" | "udp" | "http" | "websocket"; keep?: string | null; enabled?: boolean; weight?: number; site?: string; }, CameraOut];
+  add_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; min_score?: Record<string, number>; min_area?: Record<string, number>; id?: string; detect_url?: string; transport?: "auto" | "tcp" | "udp" | "http" | "websocket"; keep?: string | null; enabled?: boolean; weight?: number; site?: string; }, CameraOut];
   get_status: [{ cursor?: string | null; limit?: number; }, FleetStatusOut];
   get_camera: [{ id: string; }, CameraOut];
-  change_camera: [{ id: string; url?: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; detect_url?: string; transport?: "auto" | "tcp" | "udp" | "http" | "websocket"; keep?: string | null; enabled?: boolean; weight?: number; version?: number | null; }, CameraOut];
+  change_camera: [{ id: string; url?: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; min_score?: Record<string, number>; min_area?: Record<string, number>; detect_url?: string; transport?: "auto" | "tcp" | "udp" | "http" | "websocket"; keep?: string | null; enabled?: boolean; weight?: number; version?: number | null; }, CameraOut];
   remove_camera: [{ id: string; }, null];
   get_pipeline: [{ id: string; }, PipelineOut];
   restore_camera: [{ id: string; version: number; site?: string; }, CameraOut];
@@ -423,6 +425,7 @@ export type Operations = {
   undo_correction: [{ id: string; event_id: string; }, null];
   list_corrections: [{ id: string; limit?: number; cursor?: string | null; }, CorrectionList];
   get_correction_picture: [{ id: string; event_id: string; }, Blob];
+  preview_object_filters: [{ id: string; min_score?: string; min_area?: string; }, FilterPreview];
   get_crop: [{ id: string; at: string; part?: string; }, Blob];
   list_ignored_areas: [{ id: string; }, IgnoredAreaList];
   put_ignored_area: [{ id: string; name: string; polygon: Array<Array<number>>; classes?: Array<string>; schedule?: Schedule | null; title?: string; }, IgnoredAreaOut];
@@ -654,6 +657,7 @@ export const ROUTES = {
   undo_correction: ["DELETE", "/v1/cameras/{id}/corrections/{event_id}"],
   list_corrections: ["GET", "/v1/cameras/{id}/corrections"],
   get_correction_picture: ["GET", "/v1/cameras/{id}/corrections/{event_id}/picture.jpg"],
+  preview_object_filters: ["GET", "/v1/cameras/{id}/filter-preview"],
   get_crop: ["GET", "/v1/cameras/{id}/crop.jpg"],
   list_ignored_areas: ["GET", "/v1/cameras/{id}/ignored-areas"],
   put_ignored_area: ["PUT", "/v1/cameras/{id}/ignored-areas/{name}"],

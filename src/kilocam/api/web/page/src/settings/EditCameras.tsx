@@ -15,6 +15,7 @@ import { Field, Form, Option, Trouble, Values } from "../ui/Form";
 import { CameraOut, Operations } from "../operations";
 import { useShared } from "../session";
 import { CardFills } from "./CardFills";
+import { FilterFields, limitsOf, limitsText } from "./FilterFields";
 import { siteRefusal } from "./cameras/SiteField";
 import { useLoad } from "../ui/useLoad";
 import { confirmLoss, confirmSiteLoss } from "./footageLoss";
@@ -50,6 +51,8 @@ const textsOf = (camera: CameraOut): Record<string, string> => ({
   keep: camera.keep?.replace(/d$/, "") ?? "",
   weight: String(camera.weight),
   enabled: String(camera.enabled),
+  min_score: limitsText(camera.min_score),
+  min_area: limitsText(camera.min_area),
   ...optionTexts(camera),
 });
 
@@ -67,6 +70,8 @@ function changeOf(values: Values, initial: Record<string, string>): Change {
     keep: keepOf(text("keep")),
     weight: Number(text("weight")),
     enabled: text("enabled") === "true",
+    min_score: limitsOf(list("min_score")),
+    min_area: limitsOf(list("min_area")),
     ...optionsOf(values),
   };
   const changed = Object.entries(all).filter(
@@ -204,6 +209,9 @@ function CameraForm({ cameras }: { cameras: CameraOut[] }) {
           />
           <LoginFields />
         </>
+      )}
+      {single && !cameras[0]!.url.startsWith("site:") && (
+        <FilterFields camera={cameras[0]!} isFixed={declared} />
       )}
       {!isFixed && <OptionFields initial={initial} single={single} />}
       {hasStreams && (

@@ -17,6 +17,7 @@ const VERDICTS: Record<string, string> = {
   scenery: t("This place looks as it always does, so it counts as scenery."),
   duplicate: t("Another box shows the same object."),
   class_off: t("This class is switched off for the camera."),
+  filtered: t("It has not reached the camera's least score or size for its class."),
   ignored_area: t("It is in an area that detection ignores."),
   removed: t("It had an event, which was dismissed or withdrawn later."),
   dismissed: t("Somebody has dismissed this as a false detection."),
