@@ -11,7 +11,7 @@ from starlette.exceptions import HTTPException
 from starlette.responses import JSONResponse, Response
 from starlette.routing import Match
 
-from kilocam.core import ConfigError, KilocamError, format_time, redact_url_paths
+from kilocam.core import ConfigError, KilocamError, format_time, redact_url_paths, validator_message
 from kilocam.fleet import InvalidField
 from kilocam.fleet.access import Problem, unauthenticated_problem
 from kilocam.recording.playback import NoFootage
@@ -72,7 +72,7 @@ def _explained(error: Mapping[str, Any]) -> dict[str, str]:
     if error["type"] == "json_invalid":
         at, why = error["loc"][-1], error["ctx"]["error"]
         return {"field": "", "message": f"it is no JSON, from character {at} on: {why}"}
-    message = _PYDANTIC_PREFIX.sub("", error["msg"].removeprefix("Value error, "))
+    message = _PYDANTIC_PREFIX.sub("", validator_message(error))
     field = ".".join(str(part) for part in error["loc"][1:])
     return {"field": field, "message": message.replace(" after validation", "")}
 

@@ -6,7 +6,13 @@ models. Code that only one package needs belongs there. Start reading at `types/
 
 from kilocam.core.clock import Clock, SystemClock, now_us
 from kilocam.core.confidence_interval import wilson_interval
-from kilocam.core.errors import ConfigError, KilocamError, is_partial_outage, skip_partial_outage
+from kilocam.core.errors import (
+    ConfigError,
+    KilocamError,
+    is_partial_outage,
+    skip_partial_outage,
+    validator_message,
+)
 from kilocam.core.ids import (
     MAX_BEFORE_ID_US,
     PARTITIONS,
@@ -132,6 +138,7 @@ __all__ = [
     "uncovered_parts",
     "url_login",
     "url_scheme",
+    "validator_message",
     "whole_partition",
     "wilson_interval",
 ]

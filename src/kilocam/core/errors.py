@@ -8,7 +8,7 @@ Each package derives its errors from `KilocamError` in its `errors.py`. `bitstre
 import no other package, so their errors have base classes of their own.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 
 
@@ -22,6 +22,11 @@ class ConfigError(KilocamError):
 
 class PartialOutage(KilocamError):
     """Only some tenants cannot be served, so work for the others must go on."""
+
+
+def validator_message(error: Mapping[str, object]) -> str:
+    """The text of one error of pydantic, without the prefix that it gives to our validators'."""
+    return str(error["msg"]).removeprefix("Value error, ")
 
 
 def is_partial_outage(error: BaseException) -> bool:

@@ -18,7 +18,14 @@ from kilocam.alerts.outputs import (
 )
 from kilocam.alerts.outputs.output_config import RESTRICTABLE_KINDS
 from kilocam.alerts.outputs.stored_outputs import StoredOutput, parquet_folder, shown_target
-from kilocam.core import DAY_US, SECOND_US, ConfigError, format_duration, format_time
+from kilocam.core import (
+    DAY_US,
+    SECOND_US,
+    ConfigError,
+    format_duration,
+    format_time,
+    validator_message,
+)
 from kilocam.core.data_dir import DataDir
 from kilocam.core.network.network_rule import AddressClosed
 from kilocam.core.settings import StreamSettings
@@ -235,7 +242,7 @@ def _parse(given: SetOutput, tenant: str, data: DataDir) -> StreamSettings:
         check_outputs([stream])
     except ValidationError as error:
         first = error.errors(include_input=False)[0]
-        text = first["msg"].removeprefix("Value error, ").replace("stream", "output", 1)
+        text = validator_message(first).replace("stream", "output", 1)
         words = [*map(str, first["loc"]), *text.split()]
     except ConfigError as error:
         text = str(error).removeprefix(f"stream {given.name!r}: ").replace("stream", "output", 1)

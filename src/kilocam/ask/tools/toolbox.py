@@ -19,6 +19,7 @@ from kilocam.ask.tools.proposals import propose
 from kilocam.ask.tools.status import read_status
 from kilocam.ask.types import Step
 from kilocam.ask.wording.event_text import quote
+from kilocam.core import validator_message
 from kilocam.core.llm.chat import ToolSpec
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.silent_regions import describe_silent_regions
@@ -91,7 +92,7 @@ class Toolbox:
             output = await self._run(name, given)
         except ValidationError as error:
             faults = (
-                f"{'.'.join(map(str, e['loc'])) or name}: {e['msg'].removeprefix('Value error, ')}"
+                f"{'.'.join(map(str, e['loc'])) or name}: {validator_message(e)}"
                 for e in error.errors()
             )
             output = _wrong_call("; ".join(faults) + _suggest_tool(name, given or {}))

@@ -9,7 +9,7 @@ from typing import Self
 
 from pydantic import BaseModel, ConfigDict, ValidationError, model_validator
 
-from kilocam.core.errors import ConfigError
+from kilocam.core.errors import ConfigError, validator_message
 from kilocam.core.languages.templates import check_template
 
 FOLDER = Path(__file__).parent
@@ -98,6 +98,6 @@ def report_broken_file(path: Path) -> Iterator[None]:
         problem = str(error)
         if isinstance(error, ValidationError):
             first = error.errors()[0]
-            place, message = ".".join(map(str, first["loc"])), first["msg"]
-            problem = f"{place}: {message}" if place else message.removeprefix("Value error, ")
+            place, message = ".".join(map(str, first["loc"])), validator_message(first)
+            problem = f"{place}: {message}" if place else message
         raise ConfigError(f"language file {path}: {problem}; correct or remove the file") from None

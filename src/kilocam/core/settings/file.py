@@ -14,7 +14,7 @@ from unicodedata import name
 from pydantic import BaseModel, ValidationError
 from pydantic_core import ErrorDetails
 
-from kilocam.core.errors import ConfigError
+from kilocam.core.errors import ConfigError, validator_message
 
 Loc = tuple[int | str, ...]
 _MARKS = (
@@ -119,7 +119,7 @@ def _explain_value(error: ErrorDetails, key: str, model: type[BaseModel]) -> str
             return f"{key} is missing: add it"
         case "string_too_short" | "too_short":
             return f"{key} is empty: write something, or leave the key out"
-    message = error["msg"].removeprefix("Value error, ")
+    message = validator_message(error)
     message = message[:1].lower() + message[1:]
     return f"{key}: {message}" if key else message
 

@@ -8,7 +8,7 @@ from typing import Annotated, Any, Self
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, ValidationError, model_validator
 
-from kilocam.core import ConfigError
+from kilocam.core import ConfigError, validator_message
 from kilocam.core.settings.file import decode_text
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.object_classes import KINDS, UNKNOWN
@@ -164,6 +164,6 @@ def _describe(error: ValidationError) -> str:
         )
         for plural in ("films", "takes", "visits"):
             place = place.replace(f"{plural} ", f"{plural[:-1]} ")
-        message = each["msg"].removeprefix("Value error, ")
+        message = validator_message(each)
         problems.append(f"{place[2:]}: {message}" if place else message)
     return "; ".join(problems)
