@@ -11,6 +11,9 @@ record:
       days: 30
 objects:
   track: [person, car, umbrella]
+  filters:
+    person:
+      threshold: 0.75
 go2rtc:
   streams:
     door:
@@ -39,6 +42,7 @@ cameras:
     objects:
       filters:
         car:
+          min_area: 3072
           mask:
             parked:
               coordinates: 0.4,0.5,0.6,0.5,0.6,0.7,0.4,0.7

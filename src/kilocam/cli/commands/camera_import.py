@@ -204,6 +204,7 @@ class _Importer:
                 for name in ("detect_url", "onvif_url")
                 if fields[name]
             ),
+            *_limit_lines(camera, "check it in the camera's form, because detectors differ"),
             *self._store(camera.id, retention_us, camera.rules),
             *kept,
             *camera.notes,
@@ -211,7 +212,7 @@ class _Importer:
 
     def _complete(self, id_: str, camera: "FrigateCamera", present: Mapping[str, str]) -> None:
         """Add what an existing camera lacks; its settings and its rules stay."""
-        changes, kept = {}, []
+        changes, kept = {}, _limit_lines(camera, "only a new camera gets it")
         for name, wanted_us in camera.retention_us.items():
             present_us = parse_duration(present[name])
             if wanted_us < present_us and not self._may_shorten:
@@ -245,6 +246,11 @@ class _Importer:
         click.echo(one_line(f"{id_:24} {result:10} {text}").rstrip())
         for each in filter(None, details):
             click.echo(f"  {one_line(each)}")
+
+
+def _limit_lines(camera: "FrigateCamera", advice: str) -> list[str]:
+    fields = camera.fields
+    return [f"{e} {fields[e]}: {advice}" for e in ("min_score", "min_area") if e in fields]
 
 
 def _print_left_out(names: list[str]) -> None:

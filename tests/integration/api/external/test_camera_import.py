@@ -49,6 +49,8 @@ async def test_import_can_be_tried_and_repeated_and_shortens_nothing_unasked(api
     assert len(ok(await api.admin().get("/v1/cameras/front_door/rules"))["items"]) == 3
     [area] = ok(await api.admin().get("/v1/cameras/front_door/ignored-areas"))["items"]
     assert (area["name"], area["classes"]) == ("ignored-car", ["car"])
+    door = ok(await api.admin().get("/v1/cameras/front_door"))
+    assert (door["min_score"], door["min_area"]) == ({"person": 0.75}, {"car": 0.01})
     assert "2 unchanged" in await run(*frigate)
     await run(*frigate, "--shorten-retention")
     assert (await retention(api))["yard"] == ("3d", "30d")

@@ -34,6 +34,8 @@ def test_yaml_and_json_give_streams_zones_and_what_is_left_out():
         "enabled": True,
         "onvif_url": "http://127.0.0.1:9/onvif/device_service",
         "classes": ["person", "car"],
+        "min_score": {"person": 0.75},
+        "min_area": {"car": 0.01},
     }
     assert door.rules["porch"]["polygon"] == [(0, 0.5), (0.5, 0.5), (0.5, 1)]
     assert door.rules["porch-loitering"]["seconds"] == 20
@@ -50,6 +52,25 @@ def test_masks_hide_nothing_and_motion_masks_become_the_zone_around_them():
     assert [contains(polygon, (0.5, y)) for y in (0.1, 0.6, 1)] == [False, True, True]
     parked = [(0.4, 0.5), (0.6, 0.5), (0.6, 0.7), (0.4, 0.7)]
     assert rules["ignored-car"] == {"kind": "ignore", "polygon": parked, "classes": ["car"]}
+
+
+def test_filters_are_inherited_key_by_key_and_the_rest_is_named():
+    camera = convert(
+        "detect: {width: 200, height: 100}, objects: {track: [person, car, dog], filters: {"
+        "person: {threshold: 0.6, max_area: 9000}, car: {min_area: 0.05, min_ratio: 1},"
+        "dog: {threshold: 70, min_area: big}, cat: {min_score: 0.9}}}",
+        top="objects: {filters: {person: {threshold: 0.8, min_area: 500}, car: {min_score: 0.7}}}",
+    )
+    assert camera.fields["min_score"] == {"person": 0.6, "car": 0.7}
+    assert camera.fields["min_area"] == {"person": 0.025, "car": 0.05}
+    left_out = "person.max_area", "car.min_ratio", "filters.cat", "score of dog", "area of dog"
+    assert all(each in str(camera.notes) for each in left_out)
+
+
+def test_area_in_pixels_needs_the_size_of_the_detect_stream():
+    camera = convert("objects: {filters: {person: {min_area: 500, min_score: 0.6}}}")
+    assert (camera.fields["min_score"], camera.fields.get("min_area")) == ({"person": 0.6}, None)
+    assert "detect.width" in str(camera.notes)
 
 
 def test_object_masks_become_ignored_areas():

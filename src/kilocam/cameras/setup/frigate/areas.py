@@ -1,4 +1,4 @@
-"""Converts zones and masks to rules of a camera.
+"""Converts zones and masks to rules of a camera, and object filters to its least scores and sizes.
 
 Frigate's masks hide nothing. Object masks reject a box by the middle of its lower edge, as ignored
 areas do. Motion masks reject no object, so they only become the zone of all the rest of the
@@ -6,6 +6,7 @@ picture, to which alerts can be limited.
 """
 
 from collections.abc import Sequence
+from itertools import product
 
 import cv2
 import numpy as np
@@ -15,7 +16,7 @@ from kilocam.cameras.setup.frigate.settings_file import Setting
 from kilocam.core import ConfigError
 from kilocam.core.types.camera_rules import MAX_SECONDS, parse_rule
 from kilocam.core.types.geometry import Point
-from kilocam.core.types.object_classes import KIND_OF, OBJECT_GROUPS
+from kilocam.core.types.object_classes import DETECTOR_LABELS, OBJECT_GROUPS
 from kilocam.fleet.camera_details import convert_id
 
 Rules = dict[str, dict[str, object]]
@@ -34,6 +35,50 @@ def convert_classes(objects: Setting, notes: list[str]) -> list[str]:
     if unknown := [each for each in objects.texts() if each not in OBJECT_GROUPS]:
         notes.append(f"these objects are left out: {', '.join(unknown)}")
     return [each for each in objects.texts() if each in OBJECT_GROUPS]
+
+
+def _tracked(classes: Sequence[str]) -> Sequence[str]:
+    return [label for each in classes for label in OBJECT_GROUPS[each]] or DETECTOR_LABELS
+
+
+def convert_filters(
+    camera: Setting, classes: Sequence[str], notes: list[str]
+) -> dict[str, dict[str, float]]:
+    """The fields `min_score` and `min_area`, as far as the file sets them.
+
+    Frigate drops each box below `min_score`, and opens an event when the median score reaches
+    `threshold`. So an event needs a box with both. Its defaults suit only its own detectors.
+    """
+    fields: dict[str, dict[str, float]] = {}
+    for label, name in product(_tracked(classes), ("min_score", "min_area")):
+        try:
+            if limit := _read_limit(camera, label, name):
+                fields.setdefault(name, {})[label] = limit
+        except ConfigError as error:
+            notes.append(f"{name} of {label} is left out: {error}")
+    return fields
+
+
+def _read_limit(camera: Setting, label: str, name: str) -> float:
+    """An area below 1 is a share of the picture already."""
+    own = camera["objects"]["filters"][label]
+    limit = max(own[name].number(), own["threshold"].number() if name == "min_score" else 0)
+    if name == "min_area" and limit >= 1:
+        width, height = _detect_size(camera, "its boxes")
+        limit = float(f"{limit / width / height:.3g}")
+    if limit > 1 or (limit and label not in DETECTOR_LABELS):
+        raise ConfigError("no object can reach it")
+    return limit
+
+
+def _detect_size(camera: Setting, what: str) -> list[float]:
+    size = [camera[e].number() or camera["detect"][e].number() for e in ("width", "height")]
+    if not all(size):
+        raise ConfigError(
+            f"{what} are pixels: set detect.width and detect.height to the size that they were "
+            "drawn for"
+        )
+    return size
 
 
 def convert_zones(camera: Setting, notes: list[str]) -> Rules:
@@ -77,9 +122,8 @@ def _zone_rules(name: str, zone: Setting, camera: Setting, notes: list[str]) -> 
 def convert_masks(camera: Setting, classes: Sequence[str], notes: list[str]) -> Rules:
     """Ignored areas such as `ignored` and `ignored-car-2`, and the zone `unmasked`."""
     objects = camera["objects"]
-    labels = [label for each in classes for label in OBJECT_GROUPS[each]] or list(KIND_OF)
     rules = _ignored_areas(objects["mask"], [], camera, notes)
-    for label in labels:
+    for label in _tracked(classes):
         rules |= _ignored_areas(objects["filters"][label]["mask"], [label], camera, notes)
     return rules | _unmasked_zones(camera, notes)
 
@@ -136,12 +180,7 @@ def _read_polygon(text: str, camera: Setting, what: str, notes: list[str]) -> _P
         raise ConfigError("write the coordinates as x,y of at least three corners")
     advice = "check it"
     if points.max() >= 2:
-        size = [camera[e].number() or camera["detect"][e].number() for e in ("width", "height")]
-        if not all(size):
-            raise ConfigError(
-                "the coordinates are pixels: set detect.width and detect.height to the size that "
-                "they were drawn for"
-            )
+        size = _detect_size(camera, "the coordinates")
         points /= np.maximum(size, 1)
         advice = (
             f"if it was not drawn for {size[0]:.0f}x{size[1]:.0f}, change detect.width and "

@@ -4,7 +4,13 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from kilocam.cameras.setup.frigate.addresses import FrigateAddresses
-from kilocam.cameras.setup.frigate.areas import Rules, convert_classes, convert_masks, convert_zones
+from kilocam.cameras.setup.frigate.areas import (
+    Rules,
+    convert_classes,
+    convert_filters,
+    convert_masks,
+    convert_zones,
+)
 from kilocam.cameras.setup.frigate.settings_file import Setting, read_settings
 from kilocam.core import DAY_US, SECOND_US, ConfigError
 from kilocam.fleet.camera_details import convert_id
@@ -69,6 +75,7 @@ def _convert_camera(
         "enabled": camera["enabled"].switch(default=True) and bool(retention_us),
         "groups": groups,
         "classes": classes,
+        **convert_filters(camera, classes, notes),
     }
     rules = convert_masks(camera, classes, notes) | convert_zones(camera, notes)
     if unused := _unused_keys(camera):
