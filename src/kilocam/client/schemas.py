@@ -1638,9 +1638,9 @@ class CorrectionList(TypedDict):
     next_cursor: str | None
 
 
-LeftOutEvent = TypedDict(
-    "LeftOutEvent", {"id": str, "class": str, "start": str, "score": float, "area": float}
-)
+class LeftOutEvent(TypedDict):
+    id: str
+    area: float
 
 
 class FilterPreview(TypedDict):

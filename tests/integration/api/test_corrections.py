@@ -177,6 +177,10 @@ async def test_site_gets_the_corrections_and_areas_of_its_cameras(postgres, tmp_
         assert (await ann.get(f"{here}/corrections/{event}/picture.jpg")).is_success
         ok(await ann.delete(f"{here}/corrections/{event}"))
         assert len(ok(await site.admin().get("/v1/events"))["items"]) == 1
+        tried = ok(await ann.get(f"{here}/filter-preview", params={"min_score": "person=1"}))
+        assert [each["id"] for each in tried["left_out"]] == [event]
+        ok(await ann.patch(here, json={"min_score": {"person": 1}}))
+        assert ok(await site.admin().get("/v1/cameras/gate"))["min_score"] == {"person": 1}
 
         ok(await ann.put(f"{here}/ignored-areas/street", json=AREA))
         for client, camera in ((ann, here), (site.admin(), "/v1/cameras/gate")):

@@ -99,10 +99,10 @@ order by at desc;
 -- name: left_out
 -- Whether no box of an event has the least score and area, which $3 has by label. It takes the 500
 -- newest events of these labels among a camera's last 5000, and 1000 contributions of each.
-select id::text, class as label, start as start_us, e.score, seen.area, seen.is_left_out
+select id::text, seen.area, seen.is_left_out
 from (
   select * from (
-    select id, class, start, score from event where tenant = $1 and camera = $2
+    select id, class, start from event where tenant = $1 and camera = $2
     order by start desc, id desc limit 5000
   ) newest where $3::jsonb ? class order by start desc, id desc limit 500
 ) e, lateral (

@@ -174,9 +174,14 @@ class StrongLookService(EnrichmentService[StrongLookRequest | OpinionRequest]):
         found = [each for each in outcome.found if labels is None or each.label in labels]
 
         def track() -> list[Contribution]:
-            near, admits = self.states.objects_near(key, at_us), corrections.filters.admits
-            tracked = track_missed(found, near, window, outcome.aspect)
-            return [e for e in tracked if not e.opens or admits(e.label, e.score, e.best.box)]
+            tracked = track_missed(
+                found, self.states.objects_near(key, at_us), window, outcome.aspect
+            )
+            return [
+                e
+                for e in tracked
+                if not e.opens or corrections.filters.admits(e.label, e.score, e.best.box)
+            ]
 
         for each in [each for each in track() if each.opens]:
             opinion = await self._classify(_crop_task(key, each.best, footage))
@@ -206,9 +211,10 @@ class StrongLookService(EnrichmentService[StrongLookRequest | OpinionRequest]):
         if label is None or not self._unknown.is_unknown(event):
             return
         found = Detection(label=label, score=event.votes.score, box=box.box, at_us=box.at_us)
-        sizes = (each.box for each in event.boxes.values())
-        is_admitted = any(corrections.filters.admits(label, found.score, each) for each in sizes)
-        if corrections.ignores(found) or not is_admitted:
+        if corrections.ignores(found) or not any(
+            corrections.filters.admits(label, found.score, each.box)
+            for each in event.boxes.values()
+        ):
             return
         event.is_named = True
         box = replace(box, at_us=box.at_us + 1, score=found.score)  # one box for each time

@@ -96,9 +96,6 @@ class LeftOutEvent(ApiModel):
     """An event that the filters would have prevented."""
 
     id: str
-    label: Annotated[str, Field(alias="class")]
-    start: str
-    score: Annotated[float, Field(description="Its highest score.")]
     area: Annotated[float, Field(description="Its largest box, as a share of the picture.")]
 
 
@@ -210,17 +207,7 @@ class CorrectionEndpoints(EndpointSet):
         key = await self._cameras.key(caller.tenant, given.id)
         tried = CameraOptions.model_validate(given.model_dump())
         rows = await self._store.preview(key, ObjectFilters(tried.min_score, tried.min_area))
-        left_out = [
-            LeftOutEvent(
-                id=row["id"],
-                label=row["label"],
-                start=format_time(row["start_us"]),
-                score=row["score"],
-                area=row["area"],
-            )
-            for row in rows
-            if row["is_left_out"]
-        ]
+        left_out = [LeftOutEvent(id=e["id"], area=e["area"]) for e in rows if e["is_left_out"]]
         return FilterPreview(checked=len(rows), left_out=left_out)
 
     async def _load_object(self, key: CameraKey, event_id: str) -> Event:

@@ -134,11 +134,14 @@ function Preview(typed: { id: string; min_score: string; min_area: string }) {
 
 function LeftOut({ event }: { event: LeftOutEvent }) {
   const { data } = useLoad(() => api("get_event", { id: event.id }));
+  if (!data) return null;
   return (
     <li>
-      <div>{data && <EventPicture event={data} />}</div>
-      <small>{t("{0}: score {1}, size {2}", className(event.class), percent(event.score), percent(event.area))}</small>
-      <small>{formatMoment(Date.parse(event.start))}</small>
+      <div>
+        <EventPicture event={data} />
+      </div>
+      <small>{t("{0}: score {1}, size {2}", className(data.class), percent(data.score), percent(event.area))}</small>
+      <small>{formatMoment(Date.parse(data.start))}</small>
     </li>
   );
 }
