@@ -4,6 +4,7 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
+from kilocam.analysis.detection.corrections import CameraCorrections
 from kilocam.analysis.detection.filtered_events import FilteringTracker
 from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH
 from kilocam.analysis.detection.picture_analysis import PictureAnalysis, PictureOptions
@@ -32,6 +33,8 @@ class Patch:
     is_guess: bool = False
     light: float = 0.0
     """Instead of hiding the ground, it multiplies its brightness."""
+    blur: int = 0
+    """It is a bright spot without an outline, which fades over so many cells."""
 
     @property
     def cells(self):
@@ -89,11 +92,13 @@ class DrawnCamera:
     labels: frozenset[str] | None = None
     filters: ObjectFilters = NO_FILTERS
     is_infra_red: bool = False
+    lines: tuple = ()
     at_us: int = 1_000_000_000
     detector: _Detector = field(default_factory=_Detector)
     events: dict = field(default_factory=dict)
     """The last contribution to each event that would notify, or that is an unknown thing."""
     verdicts: set = field(default_factory=set)
+    pictures: list = field(default_factory=list)
 
     def __post_init__(self):
         self._tracker = FilteringTracker(CameraKey("default", "yard"), filters=self.filters)
@@ -102,7 +107,9 @@ class DrawnCamera:
             self._tracker,
             None,
             StageCounter(lambda: 0, {}),
-            PictureOptions(labels=self.labels, had_change=True),
+            PictureOptions(
+                labels=self.labels, had_change=True, corrections=CameraCorrections(lines=self.lines)
+            ),
         )
 
     @property
@@ -118,6 +125,7 @@ class DrawnCamera:
                 self._draw(patches), is_first=is_first, must_detect=self.at_us % 10_000_000 == 0
             )
             pictures = self._tracker.explain(self._analysis.take_analysed())
+            self.pictures += pictures
             self.verdicts |= {b.verdict for p in pictures for b in p.boxes}
             for each in self._tracker.findings():
                 if each.label == "person" or not each.still or each.event_id in self.events:
@@ -128,6 +136,11 @@ class DrawnCamera:
         grey, tint = YARD.astype(np.float32), np.ones((HEIGHT, WIDTH, 3))
         tint *= 1 if self.is_infra_red else (0.6, 1.0, 0.5)
         for each in (each for each in patches if each.is_drawn):
+            if each.blur:
+                rows, columns = np.ogrid[:HEIGHT, :WIDTH]
+                away = np.hypot(rows - each.y - each.h / 2, columns - each.x - each.w / 2)
+                grey += (250 - grey) * np.clip((each.w / 2 + 2 - away) / each.blur, 0, 1)
+                continue
             if each.light:
                 grey[each.cells] *= each.light
                 continue

@@ -125,10 +125,10 @@ delete from rule where tenant = $1 and camera = $2 and name = $3;
 select distinct camera from rule where tenant = $1 and definition->>'kind' in ('mask', 'blur')
 order by camera;
 
--- name: ignore_rules
--- The ignored areas of all cameras.
+-- name: analysis_rules
+-- The ignored areas and the lines of all cameras.
 select camera, name, definition, version from rule
-where tenant = $1 and definition->>'kind' = 'ignore' order by camera, name;
+where tenant = $1 and definition->>'kind' in ('ignore', 'line') order by camera, name;
 
 -- name: zones_of_class
 -- The zones of all cameras that name a class.

@@ -110,9 +110,11 @@ async def load_camera_rules(transaction: Transaction, tenant: str, camera: str) 
     return _parse_rows(camera, await transaction.fetch(_SQL["rules"], tenant, camera))
 
 
-async def load_ignore_rules(transaction: Transaction, tenant: str) -> Mapping[str, Sequence[Rule]]:
-    """The ignored areas of a tenant by camera, read in a transaction of that tenant."""
-    rows = await transaction.fetch(_SQL["ignore_rules"], tenant)
+async def load_analysis_rules(
+    transaction: Transaction, tenant: str
+) -> Mapping[str, Sequence[Rule]]:
+    """The ignored areas and lines of a tenant by camera, read in a transaction of that tenant."""
+    rows = await transaction.fetch(_SQL["analysis_rules"], tenant)
     return {name: _parse_rows(name, own) for name, own in groupby(rows, itemgetter("camera"))}
 
 
@@ -293,8 +295,9 @@ class CameraRuleStore:
         async with tenant_transaction(self._database, tenant) as transaction:
             stored = {
                 (row["camera"], row["name"]): row["definition"]
-                for row in await transaction.fetch(_SQL["ignore_rules"], tenant)
+                for row in await transaction.fetch(_SQL["analysis_rules"], tenant)
                 if row["camera"] in areas and DECLARED_AREA_NAME.fullmatch(row["name"])
+                if row["definition"]["kind"] == "ignore"
             }
             wanted = {
                 (camera, f"settings-file-{number}"): definition

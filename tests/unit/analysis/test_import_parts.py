@@ -2,6 +2,7 @@
 
 import gc
 import weakref
+from dataclasses import replace
 from itertools import pairwise
 from types import SimpleNamespace
 
@@ -98,3 +99,15 @@ def test_parked_car_between_two_files_continues_the_earlier_event(later):
     before, own, after = (seen(id_, at_s, label="car", still=True) for id_, at_s in places)
     [findings] = join_events(outcome(own), [before, after])
     assert findings.objects[0].event_id == "earlier"
+
+
+@pytest.mark.parametrize(
+    ("last_s", "look", "is_joined"), [(99, 100, True), (80, 100, False), (99, 250, False)]
+)
+def test_person_who_stays_is_joined_after_a_time_behind_others(last_s, look, is_joined):
+    """Not if the earlier part has seen them go, or somebody else appears."""
+    before = [seen("stayer", at_s) for at_s in (last_s - 10, last_s)]
+    stored = [replace(each, appearance=bytes([100] * 18)) for each in before]
+    again = replace(seen("a", 130, 0.15), appearance=bytes([look] * 18))
+    _, findings = join_events(outcome(seen("b", 100, 0.8), again), stored)
+    assert (findings.objects[0].event_id == "stayer") == is_joined

@@ -11,7 +11,7 @@ from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.core import CameraKey, Clock
 from kilocam.core.database import DatabaseError, TenantDatabase, Transaction, UnknownTenant
 from kilocam.core.failures import task_failure
-from kilocam.core.types.camera_rules import Ignore, ParcelArea
+from kilocam.core.types.camera_rules import Ignore, Line, ParcelArea
 from kilocam.core.types.object_filters import NO_FILTERS
 from kilocam.events.corrections.store import load_corrections_version, load_event_corrections
 from kilocam.events.kinds.corrections import IgnoredArea
@@ -19,7 +19,7 @@ from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.rules.track_rules import rule_labels
 from kilocam.events.state_boxes.store import load_boxes_version, load_state_boxes
 from kilocam.fleet.rules import (
-    load_ignore_rules,
+    load_analysis_rules,
     load_object_filters,
     load_parcel_areas,
     load_rules_version,
@@ -108,12 +108,13 @@ async def _load_taught_boxes(transaction: Transaction, tenant: str) -> dict[str,
 
 async def _load(transaction: Transaction, tenant: str) -> dict[str, CameraCorrections]:
     events = await load_event_corrections(transaction, tenant)
-    rules = await load_ignore_rules(transaction, tenant)
+    rules = await load_analysis_rules(transaction, tenant)
     filters = await load_object_filters(transaction, tenant)
     return {
         camera: CameraCorrections(
             events=tuple(events.get(camera, ())),
             filters=filters.get(camera, NO_FILTERS),
+            lines=tuple(e.test for e in rules.get(camera, ()) if isinstance(e.test, Line)),
             areas=tuple(
                 IgnoredArea(polygon=e.test.polygon, labels=rule_labels(e), schedule=e.schedule)
                 for e in rules.get(camera, ())
@@ -134,6 +135,5 @@ class CorrectingWorkers:
     async def do(self, task: AnalysisTask) -> AnalysisOutcome:
         """Run a task."""
         corrections = await self.cache.of_camera(task.key)
-        return await self.workers.do(
-            replace(task, corrections=corrections) if corrections else task
-        )
+        is_needed = corrections or corrections.lines
+        return await self.workers.do(replace(task, corrections=corrections) if is_needed else task)

@@ -7,6 +7,7 @@ from typing import cast
 from kilocam.analysis.detection.colours import Pixels, is_monochrome
 from kilocam.analysis.detection.corrections import CameraCorrections
 from kilocam.analysis.detection.detector import THRESHOLD
+from kilocam.analysis.detection.missed_ways import find_missed_ways
 from kilocam.analysis.detection.motion.motion_detection import share_under
 from kilocam.analysis.detection.motion_crops import (
     MAX_CROPS,
@@ -39,7 +40,7 @@ from kilocam.analysis.pictures import Picture
 from kilocam.core import Detection
 from kilocam.core.types.geometry import Box, covered_share, iou
 from kilocam.core.types.object_classes import ANIMAL, KIND_OF, UNKNOWN
-from kilocam.events.kinds.analysed_pictures import JudgedBox, Verdict
+from kilocam.events.kinds.analysed_pictures import JudgedBox, Verdict, Way
 
 SAME_OBJECT = 0.3
 """Overlap of a detection with a track or a trail that shows the same."""
@@ -62,7 +63,9 @@ class ObjectSearch:
     labels: frozenset[str] | None
     corrections: CameraCorrections
     unexplained: UnexplainedMotion | None = None
-    """Motion in which no object was found, of the last window's first picture."""
+    """Motion in which no object was found, of the last window's first picture ..."""
+    missed: tuple[Way, ...] = ()
+    """... and how it travels."""
 
     def search(self, picture: Picture, scene: Scene, *, is_first: bool) -> list[JudgedBox]:
         """Run the detector; returns all boxes, with what became of them."""
@@ -72,8 +75,13 @@ class ObjectSearch:
             paused_ns = self.stages.now_ns()
             found = self._look_closer(picture, scene, found, is_first=is_first)
             started_ns += self.stages.now_ns() - paused_ns
+        self.missed = ()
         if is_first and changed is not None:
-            self.unexplained = find_unexplained_motion(changed, found, pixels, at_us)
+            known = [each.box for each in found if each.score >= THRESHOLD]
+            self.missed = find_missed_ways(scene, known + self.tracker.named_boxes(at_us), at_us)
+            self.unexplained = find_unexplained_motion(
+                changed, found, pixels, at_us, is_travelling=bool(self.missed)
+            )
         if not scene.is_sparse:
             found = [self._lift(each, scene) for each in found]
         selected, removed = self._select(add_appearances(found, pixels), picture)

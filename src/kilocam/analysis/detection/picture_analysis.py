@@ -132,6 +132,7 @@ class PictureAnalysis:
             boxes = self._search.search(picture, scene, is_first=is_first)
         else:
             self._search.pass_over(scene, at_us)
+        missed = self._search.missed if has_run else ()
         if usual is not None and not is_first:
             learnt = usual
         elif usual and self._learns_change(motion):
@@ -148,7 +149,7 @@ class PictureAnalysis:
         self.is_active = is_plain or self._tracker.is_active(at_us)
         self.background, changed = learnt, change.box if change.changed else None
         self._analysed.append(
-            AnalysedPicture(at_us, _shown(motion, changed), has_run, tuple(boxes))
+            AnalysedPicture(at_us, _shown(motion, changed), has_run, tuple(boxes), missed)
         )
         return PictureResult(grey=grey, changed=changed, has_detector_run=has_run)
 
@@ -165,6 +166,8 @@ class PictureAnalysis:
         waited_us = abs(at_us - recent.detected_us) if recent else CHANGED_EVERY_US
         if is_first and (scene.is_sparse or not motion.has_change or motion.regions):
             return motion.has_change
+        if tracker.is_busy(at_us, self._options.corrections.lines):
+            return True
         if tracker.is_undecided(at_us) or self._search.unclear_regions(scene, at_us):
             return is_first or waited_us >= UNCLEAR_EVERY_US
         if tracker.moving_boxes(at_us):

@@ -85,7 +85,7 @@ def detect_closer(
             inside = detector.detect(pixels, aspect * tile[2] / tile[3], picture.at_us)
             yield to_picture_boxes(add_colours(inside, pixels), tile)
         return
-    remaining = unexplained_cells(changed, found)
+    remaining = unexplained_cells(changed, (e.box for e in found if e.score >= THRESHOLD))
     if np.count_nonzero(remaining) >= MIN_CELLS:
         pixels = detector_pixels(detector, picture, DETAIL_ZOOM)
         distant = [

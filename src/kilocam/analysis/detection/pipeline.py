@@ -375,7 +375,7 @@ class _Analysis:
     @property
     def continue_from_us(self) -> int:
         """No earlier picture of the continued window is needed."""
-        earliest_us = earliest_sample_us(self._analysed_us, self._task.sample_interval_us)
+        earliest_us = earliest_sample_us(self._analysed_us, self._interval_us())
         return max(self.decoded_us + 1, earliest_us)
 
     def cursor(self, source: PictureSource, from_us: int) -> PictureCursor:
@@ -390,7 +390,14 @@ class _Analysis:
 
     def samples(self, pictures: PictureCursor, end_us: int) -> Iterator[Picture]:
         """The pictures to analyse after the last one."""
-        return pictures.samples(self._analysed_us, end_us, self._task.sample_interval_us)
+        return pictures.samples(self._analysed_us, end_us, self._interval_us)
+
+    def _interval_us(self) -> int:
+        """Fast objects and those near a line get twice the pictures, if there is time."""
+        task = self._task
+        has_time = task.is_imported or (task.is_followed and task.effort.reaches(Effort.HIGH))
+        is_urgent = has_time and self.tracker.is_urgent(self._analysed_us, task.corrections.lines)
+        return task.sample_interval_us // (2 if is_urgent else 1)
 
     @property
     def expects_objects(self) -> bool:

@@ -1,6 +1,6 @@
 """Chooses the pictures of a window that are analysed, and counts what decoding them costs."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from kilocam.analysis.detection.stage_counter import StageCounter
 from kilocam.analysis.errors import FootageError
@@ -32,10 +32,12 @@ class PictureCursor:
                 return picture
         return None
 
-    def samples(self, analysed_us: int, end_us: int, every_us: int) -> Iterator[Picture]:
-        """The pictures to analyse after one, at an interval; none is close to `end_us`."""
+    def samples(
+        self, analysed_us: int, end_us: int, interval_us: Callable[[], int]
+    ) -> Iterator[Picture]:
+        """The pictures to analyse after one, at a changing interval; none is close to `end_us`."""
         newest = None
-        while analysed_us + every_us < end_us - every_us // 2:
+        while analysed_us + (every_us := interval_us()) < end_us - every_us // 2:
             try:
                 picture = self._take_before(end_us - TOLERANCE_US)
             except FootageError:

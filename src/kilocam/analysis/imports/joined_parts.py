@@ -4,17 +4,26 @@ from bisect import bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from itertools import product
 
 from kilocam.analysis.backfill.joined_events import is_same_object, rename_events
 from kilocam.analysis.detection.pipeline import WindowFindings
-from kilocam.analysis.detection.tracking.tracked_object import STILL_OVERLAP
+from kilocam.analysis.detection.tracking.match_cost import HIDDEN_APPEARANCE
+from kilocam.analysis.detection.tracking.tracked_object import (
+    COVERED_US,
+    HIDDEN_SHARE,
+    REJOIN_US,
+    SETTLED_US,
+    STILL_OVERLAP,
+)
 from kilocam.analysis.imports.types import ImportOutcome
 from kilocam.analysis.scheduling.types import WINDOW_US
 from kilocam.analysis.types import event_id
 from kilocam.core import MAX_BEFORE_ID_US, parse_timed_id
-from kilocam.core.types.geometry import iou
+from kilocam.core.types.geometry import covered_share, intersection, iou
 from kilocam.core.types.object_classes import THING_KINDS, kind_of_label
 from kilocam.events.kinds.analysis_results import Contribution
+from kilocam.events.kinds.appearances import appearance_distance
 
 REACH_US = 300_000_000
 """An object that stands still may be missed for so long."""
@@ -34,7 +43,11 @@ def match_events(
     found = [findings for findings, _ in outcome.analysed]
     own = group_by_event(each for findings in found for each in findings.objects)
     theirs, ids, merged = group_by_event(stored), dict[str, str](), dict[str, str]()
-    for mine, other in (*_seen_twice(outcome.shared, stored), *_standing(own, theirs)):
+    for mine, other in (
+        *_seen_twice(outcome.shared, stored),
+        *_standing(own, theirs),
+        *_staying(own, theirs, found),
+    ):
         if mine not in own or other in merged or other in ids.values():
             continue
         if mine not in ids:
@@ -88,6 +101,39 @@ def _standing(own: _ByEvent, stored: _ByEvent) -> Iterator[tuple[str, str]]:
             before, after = theirs[max(at - 1, 0)], theirs[min(at, len(theirs) - 1)]
             if _stays(before, ours[0]) or _stays(ours[-1], after):
                 yield mine, other
+
+
+def _staying(
+    own: _ByEvent, stored: _ByEvent, found: Sequence[WindowFindings]
+) -> list[tuple[str, str]]:
+    """People who stayed until a border of the part, and those who appear near them beyond it.
+
+    The tracker of the later part does not know them. They are in its background, or behind others.
+    """
+    links = []
+    for (mine, ours), (other, theirs) in product(own.items(), stored.items()):
+        is_later = ours[0].first_us > theirs[0].first_us
+        before, after = (theirs, ours) if is_later else (ours, theirs)
+        border_us = found[0].window.start_us if is_later else found[-1].window.end_us
+        if abs(before[-1].last_us - border_us) <= REJOIN_US and _may_stay(before, after[0]):
+            links.append(
+                (appearance_distance(before[-1].appearance, after[0].appearance), mine, other)
+            )
+    return [
+        (mine, other) for distance, mine, other in sorted(links) if distance < HIDDEN_APPEARANCE
+    ]
+
+
+def _may_stay(before: Sequence[Contribution], after: Contribution) -> bool:
+    last = before[-1]
+    earlier = [e for each in before for e in each.boxes if e.at_us <= last.last_us - SETTLED_US]
+    return (
+        bool(earlier and last.appearance and after.appearance)
+        and last.label == after.label == "person"
+        and 0 < after.first_us - last.last_us <= COVERED_US
+        and covered_share(earlier[-1].box, last.boxes[-1].box) >= HIDDEN_SHARE
+        and intersection(last.boxes[-1].box, after.boxes[0].box) > 0
+    )
 
 
 def _stays(before: Contribution, after: Contribution) -> bool:

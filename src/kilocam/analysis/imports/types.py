@@ -15,7 +15,8 @@ OVERLAP_US = 10_000_000
 """So much of a neighbour's footage is analysed too, to recognise its objects."""
 SHORT_US = 120_000_000
 """A shorter film may never show its scene at rest, so all of it is watched."""
-_MIN_PART_US, _MAX_PART_US, _PART_COUNT = 40_000_000, 300_000_000, 8
+_MIN_PART_US, _MAX_PART_US, _PART_COUNT = 120_000_000, 300_000_000, 8
+"""At each border, the tracker starts anew among those who stay, so there are few."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,6 +5,9 @@ from typing import NamedTuple
 
 from kilocam.core.types.geometry import Box
 
+Way = tuple[float, float, float, float]
+"""From a point to another."""
+
 
 class Verdict(StrEnum):
     """What became of a box. The values are stored, and shown to users."""
@@ -48,3 +51,5 @@ class AnalysedPicture(NamedTuple):
     """The largest areas that differ from the background."""
     has_detector_run: bool = False
     boxes: tuple[JudgedBox, ...] = ()
+    missed: tuple[Way, ...] = ()
+    """How the parts of a window's first picture travel that no object explains."""

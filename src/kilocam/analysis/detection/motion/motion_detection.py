@@ -59,6 +59,11 @@ class RecentMotion(NamedTuple):
     detected_us: int = 0
     """Time of the last picture that the detector got."""
 
+    @property
+    def picture(self) -> Grey:
+        """The cells of `grey`."""
+        return np.frombuffer(self.grey, np.uint8).reshape(HEIGHT, WIDTH)
+
 
 class Background(NamedTuple):
     """The usual scene of a camera; small, because it is pickled with each task."""

@@ -80,7 +80,7 @@ def compare_motion(
         return PictureMotion(changed, changed, _NO_CELLS, change.changed, is_usable)
     moving = changed
     if recent.grey and 0 < at_us - recent.grey_us <= MAX_MOMENT_US:
-        step = grey.astype(np.int16) - np.frombuffer(recent.grey, np.uint8).reshape(grey.shape)
+        step = grey.astype(np.int16) - recent.picture
         sample = np.sort(step[::3, ::3], axis=None)
         moving = changed & (np.abs(step - sample[sample.size // 2]) > MIN_STEP)  # less the exposure
     restless = widen(_shares(recent) > RESTLESS_SHARE)

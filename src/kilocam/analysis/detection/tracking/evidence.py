@@ -7,7 +7,7 @@ little. What they do not do is to appear where the background shows nothing, and
 import math
 from dataclasses import dataclass
 
-from kilocam.analysis.detection.appearance import EDGE_MARGIN
+from kilocam.analysis.detection.appearance import EDGE_MARGIN, touches_edge
 from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.tracking.places import Novelty
 from kilocam.core import Detection
@@ -33,6 +33,9 @@ MIN_VOTES, MIN_VOTES_RARE, MIN_BEST_RARE = 2, 3, 0.45
 """For a case that is not clear. A detector often gives a part of a walker a rarer class."""
 LAST_PICTURE_WEIGHT = 0.5
 """For something new while only key frames are analysed: it may be gone by the next one."""
+MIN_GLARE_VOTES = 4
+"""Clear detections that show somebody under a flashing light, or behind a misted lens."""
+MAX_EDGE_GROWTH = 1.5
 _COMMON = ("person", VEHICLE)
 
 
@@ -49,9 +52,12 @@ class Evidence:
 
     votes: int = 0
     """Detections from `THRESHOLD` on. A clear one counts twice if no other can follow soon."""
+    glare_votes: int = 0
 
     def is_enough(self, kind: str) -> bool:
         """Whether an object of this kind is real."""
+        if self.glare_votes >= MIN_GLARE_VOTES:
+            return True
         if self.best >= 1 - 1e-6 and (kind in _COMMON or self.votes >= MIN_VOTES):
             return True
         if self.votes < MIN_VOTES or (
@@ -60,6 +66,11 @@ class Evidence:
             return False
         travelled = TRAVEL_WEIGHT * min(1.0, self.travel / CLEAR_TRAVEL) ** 2
         return self.best + self.repeated + travelled >= 1 - 1e-6
+
+    def add_glare(self, found: Detection) -> None:
+        """Add a detection that may be a flash, or something on the lens."""
+        self.glare_votes += found.score >= CLEAR_SCORE
+        self.first_box, self.last = found.box, found
 
     def add(self, found: Detection, novelty: Novelty, aspect: float, *, is_sparse: bool) -> None:
         """Add a detection; `is_sparse`: the next picture is seconds away."""
@@ -73,11 +84,19 @@ class Evidence:
         is_late = last is not None and not is_sparse and found.at_us - last.at_us > MAX_JUMP_US
         if last is not None and is_late and not iou(last.box, found.box):
             self.first_box = found.box  # two posts are no way
+        if only_grows(self.first_box, found.box):
+            self.first_box = found.box
         if novelty is not Novelty.SCENERY:
             distance = travel(self.first_box, found.box, aspect)
             self.travel = max(self.travel, distance if is_new else distance / 2)
         is_last = is_sparse and is_new and not found.is_guess and KIND_OF[found.label] in _COMMON
         self.best = max(self.best, weight + LAST_PICTURE_WEIGHT * is_last)
+
+
+def only_grows(one: Box, other: Box) -> bool:
+    """Whether a box has grown without leaving the picture's edge, as light does."""
+    has_grown = other[2] * other[3] > MAX_EDGE_GROWTH * one[2] * one[3]
+    return has_grown and touches_edge(one) and touches_edge(other)
 
 
 def travel(one: Box, other: Box, aspect: float) -> float:

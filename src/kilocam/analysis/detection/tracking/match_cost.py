@@ -4,14 +4,18 @@ Distances are in heights of the object, which takes the perspective out. A track
 later window, so elapsed times can be negative.
 """
 
+import cmath
 import math
 from collections.abc import Mapping
 
 from kilocam.analysis.detection.appearance import touches_edge
+from kilocam.analysis.detection.tracking.course import step_between
 from kilocam.analysis.detection.tracking.tracked_object import (
     LOST_US,
     MATCH_HORIZON_US,
     REJOIN_US,
+    SETTLED_US,
+    STAY_US,
     TrackedObject,
 )
 from kilocam.core import Detection
@@ -24,6 +28,7 @@ MIN_OVERLAP_WEAK = 0.4
 """Weak detections need a larger overlap to continue a track."""
 MIN_OVERLAP_RESTING, MIN_OVERLAP_PARKED = 0.5, 0.6
 MIN_OVERLAP_OTHER_KIND = 0.3
+STAYING_SCORE, STAYING_UNLIKENESS = 0.5, 1.0
 
 JITTER = 0.2
 """Standard deviation of a person's position ..."""
@@ -58,11 +63,20 @@ HIDDEN_APPEARANCE = 0.65
 MAX_BESIDE = 0.8
 """Distance of two people who walk together."""
 
-MIN_REACH, REACH_PER_S, HIDDEN_REACH_PER_S = 0.5, 1.0, 0.25
-"""Distance of a thing from its predicted place: after a moment, and after it was hidden."""
-NEXT_PICTURE_US, FAST_REACH_PER_S = 650_000, 3.0
-"""Within this time, distances are in lengths of the thing: a car passes in a second."""
-MAX_SIZE_RATIO = 1.6
+MIN_REACH = 0.5
+"""A person may be so far from the last box at once."""
+
+THING_JITTER, THING_SIZE_JITTER = 0.12, 0.24
+"""Standard deviations of a thing's position, in its sizes, and of its size ..."""
+ALONG_DRIFT, SIDE_DRIFT, CUT_DRIFT = 0.25, 0.1, 0.5
+"""... how the first grows with each second and each size of its way ..."""
+UNKNOWN_THING_SPEED, UNKNOWN_GROWTH = 2.0, 0.4
+"""... and how both grow in the first second, if it has no course yet."""
+THING_MISS_COST, GLIMPSE_MISS_COST = 1.5, 4.5
+"""For each second in which the detector did not find it; the second if it was seen only once."""
+OVERLAP_COST = 2.5
+"""Divided by the overlap with the predicted box, it replaces a higher cost of the course."""
+MAX_PARKED_GROWTH = 0.5
 _MATCH = -1000.0
 """So that as many pairs as possible are made, and distances only choose among them."""
 
@@ -83,11 +97,23 @@ def resting_cost(track: TrackedObject, found: Detection) -> float:
     return _MATCH - overlap if overlap >= MIN_OVERLAP_RESTING else 0.0
 
 
+def staying_cost(track: TrackedObject, found: Detection) -> float:
+    """Somebody who rests becomes part of the background, and looks like it when leaning back."""
+    if not (track.has_stayed(SETTLED_US) and _is_same_kind(track, found)):
+        return 0.0
+    shared = covered_share(track.box, found.box)
+    is_alike = found.score >= STAYING_SCORE and _appearance_cost(track, found) < STAYING_UNLIKENESS
+    return _MATCH - shared if is_alike and shared >= MIN_OVERLAP_RESTING else 0.0
+
+
 def in_place_cost(track: TrackedObject, found: Detection) -> float:
-    """Things, and people who stand still, are first matched by overlap alone."""
+    """Things and people that stand still are first matched by overlap alone."""
     if track.is_parked:
         return overlap_cost(track, found, MIN_OVERLAP_RESTING)
-    is_in_place = track.kind in THING_KINDS or track.still or found.label == UNKNOWN
+    has_stopped = track.kind in THING_KINDS and not track.is_driving
+    is_still = track.still and _appearance_cost(track, found) < MAX_APPEARANCE_COST
+    is_usual = track.movement is not None and track.movement.is_usual and track.is_in_place
+    is_in_place = is_usual or has_stopped or is_still or found.label == UNKNOWN
     return overlap_cost(track, found, MIN_OVERLAP) if is_in_place else 0.0
 
 
@@ -141,7 +167,10 @@ def walk_cost(track: TrackedObject, found: Detection, aspect: float) -> float:
     elapsed_us = abs(found.at_us - track.at_us)
     if not _is_same_kind(track, found) or (track.kind in THING_KINDS and not track.is_unnamed):
         return 0.0
-    if elapsed_us > (REJOIN_US if track.appearance else LOST_US):
+    is_missing = track.missed_us > RETURN_US and not track.hidden_by
+    has_walked_out = is_missing and touches_edge(track.predicted(track.at_us + OUT_US))
+    is_late = has_walked_out or elapsed_us > (REJOIN_US if track.appearance else LOST_US)
+    if is_late and not track.has_stayed(STAY_US):
         return 0.0
     elapsed = elapsed_us / 1e6
     is_cut = touches_edge(track.box) or touches_edge(found.box)
@@ -158,37 +187,54 @@ def walk_cost(track: TrackedObject, found: Detection, aspect: float) -> float:
 
 
 def thing_cost(track: TrackedObject, found: Detection, aspect: float) -> float:
-    """For vehicles and other things whose boxes no longer overlap.
+    """For vehicles and other things, as `walk_cost`.
 
-    Many cars look alike and take the same way. So one that was hidden must be where its velocity
-    has taken it, and look the same.
+    Many cars look alike and take the same way. So one that was missed must be where its course has
+    taken it: it does not wait for the next one.
     """
-    heights = track.box[3], found.box[3]
     if track.kind not in THING_KINDS or not _is_same_kind(track, found):
         return 0.0
-    is_cut = touches_edge(track.box) or touches_edge(found.box)
-    is_next = 0 < found.at_us - track.at_us <= NEXT_PICTURE_US
-    if max(heights) > MAX_SIZE_RATIO * min(heights) and not (is_cut and is_next):
-        return 0.0
+    unlikeness = _appearance_cost(track, found)
     if track.is_parked:  # it may be driving off, or be hidden by another one
-        is_other = track.is_in_place or _appearance_cost(track, found) > 0
-        return 0.0 if is_other else overlap_cost(track, found, MIN_OVERLAP)
-    if is_next and is_cut and covered_share(track.box, found.box) >= MIN_OVERLAP_RESTING:
-        return _MATCH + 1  # the rest of a long vehicle, whose front has left the picture
-    elapsed_us = found.at_us - track.at_us
-    if is_next:  # its speed may be unknown, and the picture's edge moves the middle of its box
-        length = max(track.box[2] * aspect, found.box[2] * aspect, *heights) / max(heights)
-        reach = length * (MIN_REACH + (track.hits == 1) * FAST_REACH_PER_S * elapsed_us / 1e6)
-        reach = max(reach, MIN_REACH + REACH_PER_S * elapsed_us / 1e6)
-    elif abs(elapsed_us) <= MATCH_HORIZON_US:
-        reach = MIN_REACH + REACH_PER_S * abs(elapsed_us) / 1e6
-    elif track.hits > 1 and not track.is_at_rest and _appearance_cost(track, found) < 0:
-        reach = MIN_REACH + HIDDEN_REACH_PER_S * abs(elapsed_us) / 1e6
-    else:
-        return 0.0
-    across, down = _offset(_moved(track, elapsed_us / 1e6), found, aspect)
-    distance = math.hypot(across, down) / max(heights)
-    return _MATCH + distance if distance <= reach else 0.0
+        growth = abs(math.log(step_between(track.box, found.box).factor))
+        is_other = track.is_in_place or unlikeness > 0 or growth > MAX_PARKED_GROWTH
+        return 0.0 if is_other or iou(track.box, found.box) < MIN_OVERLAP else -1.0
+    is_scenery = track.is_at_rest and track.movement is not None and track.movement.is_scenery
+    if is_scenery and iou(track.box, found.box) < MIN_OVERLAP:
+        return 0.0  # a car that passes it is another one
+    is_cut = touches_edge(track.box) or touches_edge(found.box)
+    overlap = iou(track.predicted(found.at_us), found.box)  # a tree may hide a part of it
+    return (
+        min(_course_cost(track, found, aspect), OVERLAP_COST / overlap if overlap else math.inf)
+        + unlikeness * (CUT_WEIGHT if is_cut else 1.0)
+        + (THING_MISS_COST if track.hits > 1 else GLIMPSE_MISS_COST) * track.missed_us / 1e6
+        - NEW_OBJECT_COST
+    )
+
+
+def _course_cost(track: TrackedObject, found: Detection, aspect: float) -> float:
+    """A vehicle changes its speed more than its direction."""
+    seconds = (found.at_us - track.at_us) / 1e6
+    expected = track.course.step(seconds)
+    seen, elapsed = step_between(track.box, found.box, expected.factor), abs(seconds)
+    size = math.sqrt(aspect * max(track.box[2] * track.box[3], found.box[2] * found.box[3]))
+    way = complex(expected.across * aspect, expected.down) / size
+    error = (complex(seen.across * aspect, seen.down) / size - way) * cmath.rect(
+        1, -cmath.phase(way)
+    )
+    along = THING_JITTER + ALONG_DRIFT * (abs(way) + elapsed)
+    side = THING_JITTER + SIDE_DRIFT * (abs(way) + elapsed)
+    size_spread = THING_SIZE_JITTER + SIZE_DRIFT_PER_S * elapsed
+    if track.hits == 1:
+        along = side = THING_JITTER + UNKNOWN_THING_SPEED * min(elapsed, 1.0)
+        size_spread += UNKNOWN_GROWTH * min(elapsed, 1.0)
+    elif track.is_at_edge:  # the visible part of a vehicle says little about its speed
+        along += CUT_DRIFT * min(elapsed, 1.0)
+    return (
+        4 * math.log1p(((error.real / along) ** 2 + (error.imag / side) ** 2) / 4)
+        + math.log(along * side / THING_JITTER**2)
+        + (math.log(seen.factor / expected.factor) / size_spread) ** 2 / 2
+    )
 
 
 def _is_same_kind(track: TrackedObject, found: Detection) -> bool:
@@ -231,7 +277,7 @@ def _return_cost(track: TrackedObject, found: Detection, aspect: float) -> float
     is_alike = appearance_distance(track.appearance, found.appearance) < limit
     distance = distance_of_middles(track.box, found.box, aspect) / found.box[3]
     is_soon = is_hidden or abs(found.at_us - track.at_us) <= RETURN_US
-    speed = math.hypot(track.velocity[0] * aspect, track.velocity[1]) / found.box[3]
+    speed = math.hypot(track.course.across * aspect, track.course.down) / found.box[3]
     is_back = is_alike and is_soon and distance <= MIN_REACH and speed <= ENTERING_SPEED
     return RETURN_COST if is_back else math.inf
 
@@ -244,7 +290,7 @@ def _miss_cost(track: TrackedObject, found: Detection) -> float:
 
 def _moved(track: TrackedObject, seconds: float) -> tuple[float, float]:
     x, y = middle_of(track.box)
-    return x + track.velocity[0] * seconds, y + track.velocity[1] * seconds
+    return x + track.course.across * seconds, y + track.course.down * seconds
 
 
 def _offset(point: tuple[float, float], found: Detection, aspect: float) -> tuple[float, float]:

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from kilocam.analysis.detection.motion.motion_regions import MotionRegion
-from kilocam.analysis.detection.tracking.evidence import travel
+from kilocam.analysis.detection.tracking.evidence import only_grows, travel
 from kilocam.analysis.detection.tracking.places import Scene
 from kilocam.core.types.geometry import Box, covered_share, distance_of_middles, iou
 
@@ -77,10 +77,11 @@ class Trail:
         self.solid_count += is_solid
         self.lying_count += 1 if box[2] * aspect > box[3] else -(not self.has_travelled)
         distance = distance_of_middles(self.first_box, box, aspect)
-        if distance < MIN_STRAIGHTNESS * self.way and not self.has_travelled:
+        has_turned = distance < MIN_STRAIGHTNESS * self.way
+        if (has_turned or only_grows(self.first_box, box)) and not self.has_travelled:
             self.first_box, self.first_us, self.way = box, at_us, 0.0  # it may yet set off
             self.picture_count, self.solid_count = 1, 0
-            self.restart_count += 1
+            self.restart_count += has_turned
         elif self.picture_count >= MIN_PICTURES and at_us - self.first_us >= MIN_DURATION_US:
             self.has_travelled |= (
                 distance >= MIN_DISTANCE
@@ -103,7 +104,9 @@ def follow_regions(
             near, key=lambda e: distance_of_middles(e.box, box, scene.aspect), default=None
         ):
             waiting.remove(trail)
-            trail.extend(box, at_us, scene.aspect, is_solid=scene.hides_ground(box))
+            is_judged = not (trail.has_travelled or trail.has_object)
+            is_solid = scene.hides_ground(box) and not (is_judged and scene.is_glare(box))
+            trail.extend(box, at_us, scene.aspect, is_solid=is_solid)
         else:
             trail = Trail(at_us + len(seen), box, at_us, box, at_us)
             # A part of an object may come away, as its shadow does.

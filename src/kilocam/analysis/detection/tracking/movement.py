@@ -30,6 +30,8 @@ OUTSIDE = 0.4
 """A box with a smaller share in the place is no such part: the thing has turned."""
 IN_PLACE_OVERLAP = 0.85
 """A box that overlaps its place more renews its picture, which so follows the light."""
+MIN_AREA = 0.005
+"""Share of the picture; a smaller thing changes too few cells to tell that it is new."""
 PASSING_US = 1_500_000
 PARKED_US = 10_000_000
 GONE_US = 6_000_000
@@ -48,6 +50,8 @@ class Movement:
     """Its last box was not at its place."""
     is_usual: bool = False
     """The background shows it, or cannot tell."""
+    is_scenery: bool = False
+    """The background showed it when it was first found."""
     has_stayed: bool = False
     """A later picture shows the same at its place, so the thing is not passing by."""
     gone_us: int | None = None
@@ -66,6 +70,7 @@ class Movement:
                 or not scene.motion.is_settled
                 or (novelty is Novelty.UNKNOWN and not scene.is_sparse)
             )
+            movement.is_scenery = not change.differs and found.box[2] * found.box[3] > MIN_AREA
             movement.is_usual = not change.differs or is_hidden
             if change.is_certain and not movement.is_usual and scene.is_sparse:
                 movement.moved_us = found.at_us

@@ -10,6 +10,7 @@ its input. A tracker is small and is passed from analysis to analysis.
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
+from itertools import chain
 
 import numpy as np
 
@@ -24,6 +25,7 @@ from kilocam.analysis.detection.tracking.match_cost import (
     is_beside,
     other_kind_cost,
     resting_cost,
+    staying_cost,
     thing_cost,
     trail_cost,
     walk_cost,
@@ -31,10 +33,22 @@ from kilocam.analysis.detection.tracking.match_cost import (
 )
 from kilocam.analysis.detection.tracking.motion_trails import Trail
 from kilocam.analysis.detection.tracking.places import Novelty, Scene
-from kilocam.analysis.detection.tracking.tracked_object import MATCH_HORIZON_US, TrackedObject
+from kilocam.analysis.detection.tracking.tracked_object import (
+    LOST_US,
+    MATCH_HORIZON_US,
+    TrackedObject,
+)
 from kilocam.analysis.types import event_id
 from kilocam.core import MAX_BEFORE_ID_US, CameraKey, Detection, parse_timed_id
-from kilocam.core.types.geometry import Box, covered_share, iou
+from kilocam.core.types.camera_rules import Line
+from kilocam.core.types.geometry import (
+    Box,
+    covered_share,
+    distance_of_middles,
+    enclosing_box,
+    iou,
+    line_touches_box,
+)
 from kilocam.core.types.object_classes import KIND_OF, THING_KINDS, UNKNOWN, label_precision
 from kilocam.events.kinds.analysed_pictures import JudgedBox, Verdict
 from kilocam.events.kinds.analysis_results import Contribution
@@ -52,6 +66,12 @@ SHARED_BOX = 0.4
 """A new box that shares this much of the smaller one with a better box may show the same object."""
 SEPARATE_US = 1_000_000
 """Such a box must last so long."""
+CROWDED_SHARE = 0.3
+"""People whose boxes share so much of the smaller one often get one box together."""
+GROUP_REACH = 1.5
+"""In heights of a person."""
+BUSY_COUNT = 3
+SOON_US = 500_000
 SCENERY_SCORE = 0.75
 """From this score on, a person who looks like the background starts a track: one who sits still."""
 
@@ -67,6 +87,7 @@ class _Picture:
     with_event: Sequence[Detection]
     aspect: float
     is_sparse: bool
+    scene: Scene | None
 
 
 @dataclass(slots=True)
@@ -138,7 +159,7 @@ class Tracker:
         for track in self.tracks:
             track.judge_movement(at_us, scene, found)
         known = [e for e in found if id(e) in owners and owners[id(e)].event_id]
-        picture = _Picture(found, known, aspect, is_sparse=scene is None or scene.is_sparse)
+        picture = _Picture(found, known, aspect, scene is None or scene.is_sparse, scene)
         return [self._judge(e, owners.get(id(e)), novelty[id(e)], picture) for e in found]
 
     def update_unchanged(self, at_us: int, scene: Scene) -> None:
@@ -173,11 +194,20 @@ class Tracker:
 
     def moving_boxes(self, at_us: int) -> list[Box]:
         """Where the objects should be that have an event, move and were just seen."""
-        return [
-            track.predicted(at_us)
-            for track in self.tracks
-            if track.event_id and not track.is_at_rest and abs(at_us - track.at_us) <= PRESENT_US
-        ]
+        return [track.predicted(at_us) for track in self._moving(at_us)]
+
+    def is_urgent(self, at_us: int, lines: Sequence[Line]) -> bool:
+        """Whether a moving object will soon have left its place, or be at a counting line."""
+        ways = [(t.predicted(at_us), t.predicted(at_us + SOON_US)) for t in self._moving(at_us)]
+        return any(
+            not iou(now, soon)
+            or any(line_touches_box(e.first, e.second, enclosing_box((now, soon))) for e in lines)
+            for now, soon in ways
+        )
+
+    def is_busy(self, at_us: int, lines: Sequence[Line]) -> bool:
+        """Whether objects may get mixed up, or be miscounted, if the detector skips a picture."""
+        return len(self._moving(at_us)) >= BUSY_COUNT or self.is_urgent(at_us, lines)
 
     def is_undecided(self, at_us: int) -> bool:
         """Whether an object has just appeared that has no event, or that may be arriving."""
@@ -224,6 +254,10 @@ class Tracker:
         sightings = (track.sightings for track in self.tracks if len(track.sightings) > 1)
         return any(iou(each[0].box, each[-1].box) < MOVED_OVERLAP for each in sightings)
 
+    def _moving(self, at_us: int) -> list[TrackedObject]:
+        recent = (t for t in self.tracks if t.event_id and abs(at_us - t.at_us) <= PRESENT_US)
+        return [track for track in recent if not track.is_at_rest]
+
     def _reported(self, track: TrackedObject) -> bool:
         if not track.sightings:
             return False
@@ -247,15 +281,17 @@ class Tracker:
         new = [each for each in found if each.score >= THRESHOLD and each not in scenery]
         weak = [each for each in found if each.score < THRESHOLD and each not in scenery]
         tracks = [track for track in self.tracks if not track.has_left]
-        tracks, new = _assign(tracks, new, trail_cost)
-        tracks, scenery = _assign(tracks, scenery, resting_cost)
-        tracks, new = _assign(tracks, new, in_place_cost)
-        tracks, new = _assign(tracks, new, partial(walk_cost, aspect=aspect))
-        tracks, _ = _assign(tracks, weak, weak_cost)
-        tracks, new = _assign(tracks, new, partial(thing_cost, aspect=aspect))
-        tracks, new = _assign(tracks, new, other_kind_cost)
+        assign = partial(_assign, crowded=_find_crowded(tracks, found, at_us))
+        tracks, new = assign(tracks, new, trail_cost)
+        tracks, scenery = assign(tracks, scenery, resting_cost)
+        tracks, new = assign(tracks, new, in_place_cost)
+        tracks, new = assign(tracks, new, partial(walk_cost, aspect=aspect))
+        tracks, new = assign(tracks, new, partial(thing_cost, aspect=aspect))
+        tracks, scenery = assign(tracks, scenery, staying_cost)
+        tracks, _ = assign(tracks, weak, weak_cost)
+        tracks, new = assign(tracks, new, other_kind_cost)
         seen = {t.event_id: t for t in self.tracks if t.event_id and t.last_found}
-        tracks, new = _assign(tracks, new, partial(hidden_cost, seen=seen, aspect=aspect))
+        tracks, new = assign(tracks, new, partial(hidden_cost, seen=seen, aspect=aspect))
         for track in tracks:
             track.miss(at_us, seen)
         return new, scenery
@@ -266,12 +302,15 @@ class Tracker:
         """Add a detection to the evidence of its track, and open the event if that is enough."""
         verdict = Verdict.SCENERY if novelty is Novelty.SCENERY else Verdict.LOW_SCORE
         if track is not None and not track.event_id:
-            track.evidence.add(found, novelty, picture.aspect, is_sparse=picture.is_sparse)
+            if _is_glare(found, picture):
+                track.evidence.add_glare(found)
+            else:
+                track.evidence.add(found, novelty, picture.aspect, is_sparse=picture.is_sparse)
             is_sure = track.deserves_event or found.score >= self.confident_score
             if _may_be_duplicate(track, found, picture):
                 verdict = Verdict.DUPLICATE
             elif is_sure and found.score >= THRESHOLD:
-                self._open(track, picture.aspect)
+                self._open(track, picture)
             elif verdict is Verdict.LOW_SCORE:
                 verdict = Verdict.DOUBTFUL
         if track is None or not track.event_id:
@@ -286,20 +325,30 @@ class Tracker:
             dropped = set(map(id, sorted(waiting, key=lambda track: track.at_us)[:excess]))
             self.tracks = [track for track in self.tracks if id(track) not in dropped]
 
-    def _open(self, track: TrackedObject, aspect: float) -> None:
+    def _open(self, track: TrackedObject, picture: _Picture) -> None:
         """Give a track a new event, or that of a track that has followed its object so far."""
-        for other in self.tracks:
-            if track.may_replace(other) or _has_lost_its_person(other, track, aspect):
-                track.take_event(other)
-                self.tracks = [each for each in self.tracks if each is not other]
-                return
+        same = (e for e in self.tracks if track.may_replace(e))
+        beside = (e for e in self.tracks if _has_lost_its_person(e, track, picture.aspect))
+        for other in chain(same, beside, _hidden_in_group(self.tracks, track, picture)):
+            track.take_event(other)
+            self.tracks = [each for each in self.tracks if each is not other]
+            return
         track.event_id = event_id(self.key, self.window_us, self.opened, self.kind)
         track.opened_us = self.window_us
         self.opened += 1
 
 
+def _find_crowded(
+    tracks: Sequence[TrackedObject], found: Sequence[Detection], at_us: int
+) -> list[Detection]:
+    """The boxes in which two people are expected."""
+    people = (t for t in tracks if t.kind == "person" and t.event_id and at_us - t.at_us < LOST_US)
+    boxes = [track.predicted(at_us) for track in people]
+    return [e for e in found if sum(covered_share(e.box, b) > CROWDED_SHARE for b in boxes) > 1]
+
+
 def _assign(
-    tracks: list[TrackedObject], found: list[Detection], cost: Cost
+    tracks: list[TrackedObject], found: list[Detection], cost: Cost, crowded: list[Detection]
 ) -> tuple[list[TrackedObject], list[Detection]]:
     """Match tracks and detections; returns those left over."""
     if not tracks or not found:
@@ -309,6 +358,7 @@ def _assign(
         return tracks, found
     pairs = [pair for pair in assign_pairs(costs) if costs[pair] < 0]
     for row, column in pairs:
+        tracks[row].is_crowded = tracks[row].hits > 2 and found[column] in crowded
         tracks[row].update(found[column])
     rows, columns = {row for row, _ in pairs}, {column for _, column in pairs}
     return (
@@ -339,6 +389,27 @@ def _has_lost_its_person(old: TrackedObject, new: TrackedObject, aspect: float) 
         and old.at_us >= new.first_us - MAX_JUMP_US
         and is_beside(old.box, new.evidence.first_box, aspect)
     )
+
+
+def _is_glare(found: Detection, picture: _Picture) -> bool:
+    """A vehicle brings its own light, and may be in one key frame only."""
+    is_exempt = found.label == UNKNOWN or (picture.is_sparse and _is_thing(found))
+    return picture.scene is not None and not is_exempt and picture.scene.is_glare(found.box)
+
+
+def _hidden_in_group(
+    tracks: Sequence[TrackedObject], new: TrackedObject, picture: _Picture
+) -> list[TrackedObject]:
+    """Who may be the person that steps out of a group: those lost in it, the nearest first."""
+    people = (each.box for each in picture.with_event if each.label == "person" == new.kind)
+    if all(covered_share(new.box, box) <= CROWDED_SHARE for box in people):
+        return []
+
+    def distance(track: TrackedObject) -> float:
+        return distance_of_middles(track.box, new.box, picture.aspect) / new.box[3]
+
+    near = (each for each in tracks if each.is_hidden(new.at_us) and distance(each) < GROUP_REACH)
+    return sorted(near, key=distance)
 
 
 def _may_be_duplicate(track: TrackedObject, found: Detection, picture: _Picture) -> bool:

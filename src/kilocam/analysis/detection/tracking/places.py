@@ -43,6 +43,10 @@ MIN_VISIBLE_SHARE = 0.4
 """Of a place's cells; if people hide more, it is not judged."""
 GROUND_PATTERN = 0.5
 """From this correlation of the steps between cells on, the ground is visible in other light."""
+FLASH_FACTOR, FLASH_LEVELS, MIN_SURROUNDINGS = 1.5, 4.0, WIDTH * HEIGHT // 4
+"""A flash changes the cells around a box by more than exposure does; fewer cells are not judged."""
+BLURRED_SHARE = 0.3
+"""Of a thing's contrast; the steepest step of a sharp outline is larger."""
 MIN_CHANGED_SHARE, MIN_MOVING_SHARE, MAX_RESTLESS_SHARE = 0.15, 0.05, 0.5
 """Of the cells under a box."""
 
@@ -117,6 +121,27 @@ class Scene:
         cells = (self.motion.changed & cells_under([box]))[around]
         before, now = (each[around].astype(np.float32) for each in (self._usual, self.grey))
         return not _shows_ground(before, now, cells)
+
+    def is_glare(self, box: Box) -> bool:
+        """Whether a box lies in a flash, or shows something that is too near to be in focus.
+
+        A flash changes the light around the box since a moment ago. An insect on the lens differs
+        much from the background, but its outline is spread over many cells.
+        """
+        if self._usual is None or self.background is None:
+            return False
+        recent, now = self.background.recent, self.grey.astype(np.float32)
+        before = recent.picture if recent and recent.grey else self._usual
+        around = ~cells_under([box])
+        if np.count_nonzero(around) > MIN_SURROUNDINGS:
+            darker, brighter = sorted(float(each[around].mean()) for each in (before, now))
+            if brighter > FLASH_FACTOR * darker + FLASH_LEVELS:
+                return True
+        now, everywhere = now[_around(box)], np.ones_like(now[_around(box)], np.bool_)
+        change = now - self._usual[_around(box)]
+        # The pattern of the ground is in only one of the two; an outline is in both.
+        outline = np.minimum(*(abs(neighbour_steps(each, everywhere)) for each in (now, change)))
+        return float(outline.max()) < BLURRED_SHARE * float(abs(change).max())
 
     def compare(self, earlier: Place, covers: Sequence[Box] = ()) -> "PlaceChange":
         """Compare a place with this picture, without the cells under `covers`."""

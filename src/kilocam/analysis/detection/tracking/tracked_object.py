@@ -1,6 +1,7 @@
 """One object of the tracker: its position, velocity, appearance and event.
 
-An alpha-beta filter predicts motion and accepts uneven intervals.
+An alpha-beta filter predicts the motion of people, and `course.py` that of vehicles. Both accept
+uneven intervals.
 """
 
 from collections.abc import Mapping, Sequence
@@ -9,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from kilocam.analysis.detection.appearance import blend_appearances, touches_edge
 from kilocam.analysis.detection.colours import NEUTRAL_COLOURS, main_colours
 from kilocam.analysis.detection.detector import MIN_SCORE, THRESHOLD
+from kilocam.analysis.detection.tracking.course import Course, moved_box
 from kilocam.analysis.detection.tracking.evidence import Evidence
 from kilocam.analysis.detection.tracking.movement import PASSING_US, Movement
 from kilocam.analysis.detection.tracking.places import Place, Scene
@@ -25,7 +27,9 @@ from kilocam.core.types.object_classes import (
 from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 
 CONFIDENT_SCORE = 0.5
-"""From this score on, a detection's hue counts, and a thing gets its event even if it is parked."""
+"""From this score on, a detection's hue counts."""
+PARKED_SCORE = 0.6
+"""A thing that has not moved needs this for an event; furniture gets less."""
 MATCH_HORIZON_US = 3_000_000
 """After a longer time, boxes are not compared by their overlap along the velocity."""
 DOUBTFUL_US = 2_500_000
@@ -35,6 +39,10 @@ REJOIN_US = 12_000_000
 """A moving object with a known appearance can be found again for so long."""
 HIDDEN_US, HIDDEN_SHARE = 30_000_000, 0.4
 """A person is kept for so long behind another one who covers this share of their box."""
+SETTLED_US = 3_000_000
+"""Somebody who has been at one place for so long may look like the background."""
+STAY_US, COVERED_US = 8_000_000, 60_000_000
+"""After a stay of the first time, a person is kept for the second while others cover the place."""
 LOST_STILL_US = 60_000_000
 """Detectors often miss a parked car in several pictures."""
 UNCHANGED_US = 600_000_000
@@ -43,7 +51,11 @@ STILL_US = 10_000_000
 STILL_OVERLAP = 0.6
 SAME_THING = 0.4
 """Share of the smaller of an object's box and a region of motion that lies in the other one."""
-POSITION_GAIN, VELOCITY_GAIN, APPEARANCE_GAIN = 0.8, 0.5, 0.3
+POSITION_GAIN, VELOCITY_GAIN = 0.8, 0.5
+APPEARANCE_GAIN, SETTLED_APPEARANCE_GAIN = 0.3, 0.1
+"""A vehicle shows other sides as it passes. The clothes of a person stay."""
+CROWDED_POSITION, CROWDED_VELOCITY, CROWDED_APPEARANCE = 0.5, 0.3, 0.2
+"""Factors of the gains for a box that may show two people, or the other one."""
 HEIGHT_MEMORY_US, MIN_GROWN_FACTOR = 3_000_000, 0.6
 """Time constant of a person's usual height, and the least quality that a higher box keeps."""
 MIN_COLOUR_SIGHTINGS = 2
@@ -62,13 +74,19 @@ class TrackedObject:
     anchor: Box
     anchor_us: int
     evidence: Evidence
-    velocity: tuple[float, float] = (0.0, 0.0)
+    course: Course = field(default_factory=Course)
     hits: int = 1
     usual_height: float = 0.0
     """Of its recent boxes; 0 before the second one."""
     appearance: bytes = b""
     missed_us: int = 0
     """Time from its last detection to the last picture in which it was not found."""
+    stay: TimedBox | None = None
+    """Its first box at about its present place; unlike `anchor`, it lets a person bend and turn."""
+    covered_us: int = 0
+    """The last picture in which it was missed, but may have been at its place."""
+    is_crowded: bool = False
+    """Another person was expected in its last box."""
     hidden_by: str = ""
     """The event of the person behind whom it was lost, as happens to those who walk together."""
     hidden_us: int = 0
@@ -134,7 +152,7 @@ class TrackedObject:
             anchor=nearest.box,
             anchor_us=nearest.at_us - STILL_US * known.still,
             evidence=Evidence(nearest.box),
-            velocity=_velocity(nearest, near[-1]) if near else (0.0, 0.0),
+            course=_course(nearest, near[-1]) if near else Course(),
             hits=1 + bool(near),
             appearance=known.appearance,
             is_adopted=True,
@@ -172,6 +190,21 @@ class TrackedObject:
         """Whether the object has stayed in place for a while."""
         return self.at_us - self.anchor_us >= STILL_US
 
+    def is_hidden(self, at_us: int) -> bool:
+        """Whether it is a person who is missing while somebody else covers the place."""
+        is_covered = at_us - max(self.covered_us, self.hidden_us) <= MATCH_HORIZON_US
+        return (
+            self.kind == "person"
+            and bool(self.event_id and self.missed_us)
+            and is_covered
+            and not self.has_left
+        )
+
+    def has_stayed(self, duration_us: int) -> bool:
+        """Whether a person or animal with an event was at about one place for so long."""
+        is_long = self.stay is not None and self.at_us - self.stay.at_us >= duration_us
+        return is_long and bool(self.event_id) and self.kind not in (*THING_KINDS, UNKNOWN)
+
     @property
     def is_at_rest(self) -> bool:
         """Whether it is reported as still: a thing is, except for a while after it has moved."""
@@ -196,10 +229,16 @@ class TrackedObject:
         return self.is_resting_thing and (self.at_us - self.first_us >= PASSING_US or self.still)
 
     @property
+    def is_driving(self) -> bool:
+        """Whether it is a thing that is on its way, or may be."""
+        has_stopped = self.at_us - self.anchor_us >= PASSING_US
+        return self.kind in THING_KINDS and not (self.is_parked or self.is_unnamed or has_stopped)
+
+    @property
     def deserves_event(self) -> bool:
-        """Whether the object is real. A parked thing needs little, because it notifies nobody."""
+        """Whether the object is real. A parked thing cannot show that by travelling."""
         if self.movement and self.is_at_rest and self.is_named and not self.movement.is_new:
-            return self.hits > 1 or self.sightings[-1].score >= CONFIDENT_SCORE
+            return self.sightings[-1].score >= PARKED_SCORE
         return self.kind == UNKNOWN or self.evidence.is_enough(self.kind)
 
     def may_replace(self, other: "TrackedObject") -> bool:
@@ -236,21 +275,22 @@ class TrackedObject:
         if scene is None or self.place is None or not self.event_id:
             self.is_in_place = False
             return
+        self.is_in_place = not scene.compare(self.place).differs
         parked = self.movement.place if self.movement and self.movement.has_stood else None
         is_adrift = parked and parked.cells and iou(parked.box, self.box) < STILL_OVERLAP
+        is_adrift = is_adrift and not self.is_in_place
         if parked and is_adrift and not scene.compare(parked).differs:  # a passing car took it
-            self.place, self.box, self.velocity = parked, parked.box, (0.0, 0.0)
-            self.anchor = parked.box
-        self.is_in_place = not scene.compare(self.place).differs
+            self.place, self.box, self.course = parked, parked.box, Course()
+            self.anchor, self.is_in_place = parked.box, True
 
     def predicted(self, at_us: int) -> Box:
         """Predicted box at a time."""
         elapsed = (at_us - self.at_us) / 1e6
         has_stood = self.is_resting_thing and self.at_us - self.first_us > MATCH_HORIZON_US
-        if self.still or has_stood or abs(at_us - self.at_us) > MATCH_HORIZON_US:
-            elapsed = 0.0
-        x, y, w, h = self.box
-        return (x + self.velocity[0] * elapsed, y + self.velocity[1] * elapsed, w, h)
+        is_late = abs(at_us - self.at_us) > MATCH_HORIZON_US and not self.is_driving
+        if self.still or has_stood or is_late:
+            return self.box
+        return moved_box(self.box, self.course.step(elapsed))
 
     def lost(self, at_us: int) -> bool:
         """Whether its last detection is too long ago, however many pictures were analysed since."""
@@ -261,6 +301,9 @@ class TrackedObject:
         if self.has_left or (is_leaving and self.is_at_rest and unseen_us <= UNCHANGED_US):
             return False  # its last contribution is not made yet
         if self.hidden_by and at_us - self.hidden_us <= MATCH_HORIZON_US and unseen_us <= HIDDEN_US:
+            return False
+        may_stay = self.hidden_by or self.has_stayed(STAY_US)
+        if may_stay and at_us - self.covered_us <= REJOIN_US and unseen_us <= COVERED_US:
             return False
         if self.is_in_place and self.is_at_rest:
             return unseen_us > UNCHANGED_US
@@ -277,7 +320,7 @@ class TrackedObject:
         if 0 <= found.at_us - self.at_us <= MATCH_HORIZON_US:
             self._filter_motion(found)
         else:  # the mean velocity over the gap, which may also lie ahead
-            self.velocity = _velocity(self, found)
+            self.course = _course(self, found)
             self.box = found.box
         self.anchor_us -= max(0, self.at_us - found.at_us)  # it was adopted from a later window
         self.at_us = found.at_us
@@ -295,11 +338,15 @@ class TrackedObject:
             self.hidden_by = next((e.event_id for e in near if e.kind == self.kind), "")
         if self.hidden_by in seen:
             self.hidden_us = at_us
+        covers = (each for each in seen.values() if not each.is_resting_thing)
+        is_behind = any(covered_share(e.box, self.box) >= HIDDEN_SHARE for e in covers)
+        if is_behind or (self.is_in_place and self.has_stayed(STAY_US)):
+            self.covered_us = at_us
         self.missed_us = max(0, at_us - self.at_us)
 
     def follow(self, newer: "TrackedObject") -> None:
         """Take the position at which another analysis has seen this object since."""
-        self.velocity = _velocity(self, newer)
+        self.course = _course(self, newer)
         if iou(self.anchor, newer.box) < STILL_OVERLAP:
             self.anchor, self.anchor_us = newer.box, newer.at_us
         self.box, self.at_us, self.missed_us = newer.box, newer.at_us, 0
@@ -317,14 +364,21 @@ class TrackedObject:
 
     def _filter_motion(self, found: Detection) -> None:
         elapsed = max((found.at_us - self.at_us) / 1e6, 1e-3)
+        if self.is_driving:
+            self.course = self.course.after(self.box, found.box, elapsed, is_first=self.hits == 1)
+            self.box = found.box
+            return
         predicted = self.predicted(found.at_us)
         (x, y), (found_x, found_y) = middle_of(predicted), middle_of(found.box)
         gain = VELOCITY_GAIN / max(elapsed, 0.5) if self.hits > 1 else 1 / elapsed
         if self.hits > 2 and self.kind not in THING_KINDS and touches_edge(found.box):
             gain /= 2  # the middle of a box that is cut moves at half the speed
-        speed_x, speed_y = self.velocity
-        self.velocity = (speed_x + gain * (found_x - x), speed_y + gain * (found_y - y))
-        self.box = _between(predicted, found.box, POSITION_GAIN)
+        gain *= CROWDED_VELOCITY if self.is_crowded else 1
+        speed_x, speed_y, _ = self.course
+        self.course = Course(speed_x + gain * (found_x - x), speed_y + gain * (found_y - y))
+        self.box = _between(
+            predicted, found.box, POSITION_GAIN * (CROWDED_POSITION if self.is_crowded else 1)
+        )
 
     def add_sighting(self, found: Detection) -> None:
         """Add a detection to the current window."""
@@ -340,7 +394,12 @@ class TrackedObject:
         self.sightings.append(
             TimedBox(at_us=found.at_us, box=found.box, score=found.score, quality=found.quality)
         )
+        if self.stay is None or covered_share(self.stay.box, found.box) < HIDDEN_SHARE:
+            self.stay = self.sightings[-1]
         gain = APPEARANCE_GAIN / 3 if touches_edge(found.box) and self.hits > 3 else APPEARANCE_GAIN
+        if self.kind not in THING_KINDS:
+            gain = min(gain, max(SETTLED_APPEARANCE_GAIN, 1 / self.hits))
+            gain *= CROWDED_APPEARANCE if self.is_crowded else 1
         self.appearance = blend_appearances(self.appearance, found.appearance, gain)
         self.last_found, self.missed_us, self.is_adopted = found, 0, False
         self.hidden_by = ""
@@ -374,10 +433,10 @@ class TrackedObject:
 _Position = TimedBox | Detection | TrackedObject
 
 
-def _velocity(one: _Position, other: _Position) -> tuple[float, float]:
+def _course(one: _Position, other: _Position) -> Course:
     (x, y), (other_x, other_y) = middle_of(one.box), middle_of(other.box)
     elapsed = (other.at_us - one.at_us) / 1e6
-    return ((other_x - x) / elapsed, (other_y - y) / elapsed) if elapsed else (0.0, 0.0)
+    return Course((other_x - x) / elapsed, (other_y - y) / elapsed) if elapsed else Course()
 
 
 def _between(a: Box, b: Box, share: float) -> Box:

@@ -16,7 +16,8 @@ MAX_WAIT_US = 20_000_000
 MAX_CREDIT_US = 600_000_000
 """A camera deserves a look by the time since its last one, up to this ..."""
 NIGHT_WEIGHT, NO_OBJECT_WEIGHT, FOLLOW_WEIGHT = 20, 4, 100
-"""... times these: at night, with no object at all, and while the last look has found one."""
+"""... times these: at night, with no object at all or travelling motion without one, and while
+the last look has found one."""
 MAX_MISSES = 9
 """Each look in a row without an object lowers the weight, so that a tree does not get them all."""
 
@@ -90,7 +91,7 @@ class StrongLookQueue(WorkQueue[StrongLookRequest]):
         camera, motion = self._states[request.key], request.motion
         waited_us = now_us - camera.looked_us
         weight = (NIGHT_WEIGHT if motion.is_night else 1) * (
-            NO_OBJECT_WEIGHT if motion.is_all else 1
+            NO_OBJECT_WEIGHT if motion.is_all or motion.is_travelling else 1
         )
         if camera.has_found and waited_us <= MAX_WAIT_US:
             weight *= FOLLOW_WEIGHT
