@@ -6,13 +6,21 @@ from kilocam.analysis import Contribution, TimedBox, WindowResult, event_id
 from kilocam.core import CameraKey, Window
 from kilocam.core.bus import StreamPosition
 from kilocam.core.database import TenantDatabase
-from kilocam.core.types.geometry import Point
+from kilocam.core.types.geometry import WHOLE_PICTURE, Point
 from kilocam.events import WindowWriter
+from kilocam.events.kinds.analysed_pictures import AnalysedPicture, Way
 from kilocam.fleet import load_camera_rules
 
 _FULL_HOURS = """
     insert into window_count (tenant, camera, hour, version, outcome, partition, windows, last)
     select $1, $2, hour, 'test', $4, 0, 1800, hour from unnest($3::timestamptz[]) hour"""
+
+
+async def store_crowd(database: TenantDatabase, key: CameraKey, at_us: int, count: int = 4) -> None:
+    """Store windows in which things cross the middle of the picture that are not detected."""
+    ways = [(0.4, 0.3, 0.6, 0.3), (0.55, 0.6, 0.45, 0.6)]
+    for number in range(count):
+        await store_walks(database, key, at_us + number * 2_000_000, [], missed=ways)
 
 
 async def store_windows(
@@ -29,6 +37,7 @@ async def store_walks(
     at_us: int,
     walks: Sequence[Sequence[Point]],
     label: str = "person",
+    missed: Sequence[Way] = (),
 ) -> None:
     """Store a window with an event for each walk, whose points are those of the feet."""
     objects = tuple(
@@ -59,5 +68,7 @@ async def store_walks(
             objects=objects,
             changed=None,
             stages={},
+            pictures=[AnalysedPicture(at_us, (WHOLE_PICTURE,), missed=tuple(missed))]
+            * bool(missed),
         )
     )

@@ -1,7 +1,7 @@
 """The events that match a plan, with the coverage behind them."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from kilocam.ask.coverage import UnanalysedAudio
 from kilocam.ask.coverage_text import (
@@ -12,6 +12,7 @@ from kilocam.ask.coverage_text import (
     is_unrecorded,
 )
 from kilocam.ask.plan import QuestionPlan
+from kilocam.ask.text_format import join_parts, join_words
 from kilocam.ask.types import CameraCoverage
 from kilocam.core.languages import translate
 from kilocam.events.types import Event
@@ -45,11 +46,15 @@ class PlanResult:
     """A region did not answer, so every number is a minimum."""
     is_judged: bool = False
     """A model has chosen the events by their pictures."""
+    uncountable: Sequence[str] = ()
+    """The lines of the plan that have missed many."""
 
     @property
     def is_complete(self) -> bool:
-        """Whether the time is fully recorded and analysed."""
-        return not self.is_partial and is_complete(self.coverage, self.cameras)
+        """Whether the time is fully recorded and analysed, and its lines could count."""
+        return not (self.is_partial or self.uncountable) and is_complete(
+            self.coverage, self.cameras
+        )
 
     @property
     def is_unrecorded(self) -> bool:
@@ -81,4 +86,11 @@ class PlanResult:
         """Description of missing footage and analysis; empty if nothing is missing."""
         if self.is_complete or self.has_said_missing:
             return ""
-        return describe_missing(self.coverage, self.cameras)
+        if not self.uncountable:
+            return describe_missing(self.coverage, self.cameras)
+        doubt = translate(
+            "Much moved across {lines} that the detector did not find, so more will have crossed; "
+            "a lower camera or a larger detector helps.",
+            lines=join_words(self.uncountable),
+        )
+        return join_parts(doubt, replace(self, uncountable=()).missing_text)

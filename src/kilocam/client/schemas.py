@@ -1288,6 +1288,7 @@ CountOut = TypedDict(
 
 class CountList(TypedDict):
     items: list[CountOut]
+    uncountable: NotRequired[list[str]]
     next_cursor: NotRequired[None]
 
 
@@ -1541,6 +1542,7 @@ class ChartHourOut(TypedDict):
     parts: dict[str, int]
     analysed: float
     usual: float | None
+    uncountable: NotRequired[bool]
 
 
 class HourlyCountsOut(TypedDict):

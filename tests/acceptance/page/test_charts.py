@@ -10,7 +10,7 @@ from testlib.accessibility import find_serious_faults
 from testlib.page_user import REFUSED
 from tests.acceptance.page.screen import PHONE, NewPage
 from tests.acceptance.page.shared_system import RunningSystem
-from tests.fakes.chart_days import store_walks, store_windows
+from tests.fakes.chart_days import store_crowd, store_walks, store_windows
 
 from kilocam.core import CameraKey, format_time, parse_time
 from kilocam.core.units import HOUR_US
@@ -67,6 +67,26 @@ def test_chart_is_narrowed_to_a_line_and_leads_to_the_player(
     expect(page).to_have_url(re.compile(r"#/camera/door\?at="))
     page.go_back()
     expect(legend).to_contain_text("Inward 2 Outward 1")
+
+
+def test_line_that_misses_a_crowd_says_at_least(new_page: NewPage, system: RunningSystem) -> None:
+    key = DOOR._replace(tenant="crowds")
+    token = system.set_cameras(key.tenant, [CameraInput(id=key.camera, url=REFUSED, enabled=False)])
+    midnight = datetime.now(ZoneInfo(system.timezone)).replace(hour=0, minute=0, second=0)
+    at_us = int(midnight.timestamp()) * 1_000_000
+
+    async def store(database, keyring) -> None:
+        line = {"kind": "line", "line": [[0.5, 1], [0.5, 0]]}
+        await Fleet(database, keyring).rules.put(*key, "sill", line, actor="test")
+        await store_walks(database, key, at_us, [INWARD])
+        await store_crowd(database, key, at_us + 2_000_000)
+
+    system.write(store)
+    page = new_page(signed_in=False)
+    assert page.request.post(f"{system.url}/v1/session", data={"token": token}).ok
+    page.goto(f"{system.url}/#/charts?camera=door&line=sill")
+    expect(page.get_by_test_id("totals")).to_contain_text("at least 1")
+    expect(page.get_by_test_id("uncountable")).to_contain_text("larger detector")
 
 
 def test_day_of_25_hours_fits_a_phone(new_page: NewPage, system: RunningSystem) -> None:

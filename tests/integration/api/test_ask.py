@@ -14,6 +14,7 @@ from click.testing import CliRunner
 from testlib.clock import FakeClock
 from testlib.postgres import PostgresServer
 from testlib.sample_windows import T0, S, make_result, make_skipped_window
+from tests.fakes.chart_days import store_crowd, store_walks
 from tests.fakes.question_gateway import (
     NOW,
     YARD,
@@ -276,6 +277,12 @@ async def test_answer_counts_line_crossings(gateway: QuestionGateway) -> None:
     answer = await gateway.ask(f"how many people crossed the door line at the gate {MINUTES}?")
     assert 'person (found by the rule "door")' in answer["answer"]
     assert [s["did"] for s in answer["steps"] if s["did"] == "count_hits"] == ["count_hits"]
+    assert "larger detector" not in answer["answer"]
+    gate = YARD._replace(camera="gate")
+    await store_crowd(gateway.database, gate, T0 + 81 * S, 8)
+    await store_walks(gateway.database, gate, T0 + 101 * S, [[(0.1, 0.5), (0.9, 0.5)]])
+    answer = await gateway.ask(f"how many people crossed the door line at the gate {MINUTES}?")
+    assert re.search('^At least 1 person .* across "door" .* larger detector', answer["answer"])
 
 
 @pytest.mark.asyncio(loop_scope="module")

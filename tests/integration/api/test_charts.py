@@ -6,10 +6,10 @@ from datetime import UTC, datetime
 
 import pytest
 from testlib.sample_windows import T0
-from tests.fakes.chart_days import store_walks, store_windows
+from tests.fakes.chart_days import store_crowd, store_walks, store_windows
 from tests.fakes.whole_api import GATE, VAULT, YARD, ok, refused_field
 
-from kilocam.core import Window
+from kilocam.core import Window, format_time
 from kilocam.core.units import DAY_US, HOUR_US, MINUTE_US
 from kilocam.events.backfill.disabled_classes import DisabledClassLog
 
@@ -103,3 +103,29 @@ async def test_lines_zones_and_masks_apply_to_counts_and_heat_map(api):
     assert cells[32][51] == 1
     masked = await heat(await api.user("Ann", role="viewer"))
     assert masked["cells"][18] == [0] * 20 + [3] * 38 + [0] * 6
+
+
+@pytest.mark.parametrize("is_drawn_later", [False, True])
+async def test_line_says_at_least_where_much_crosses_undetected(api, is_drawn_later):
+    lines = {"door": [[0.5, 1], [0.5, 0]], "aside": [[0.8, 1], [0.8, 0]]}
+    day = {"from": format_time(at(0)), "to": format_time(at(24))}
+    for name, line in () if is_drawn_later else lines.items():
+        await put_rule(api, GATE, name, kind="line", line=line)
+    for hour, walker_count, window_count in ((7, 1, 3), (8, 2, 4), (9, 21, 4)):
+        await store_crowd(api.stores.database, GATE, at(hour, 1), window_count)
+        await store_walks(api.stores.database, GATE, at(hour), [EAST] * walker_count)
+    for name, line in lines.items() if is_drawn_later else ():
+        await put_rule(api, GATE, name, kind="line", line=line)
+        ok(await api.admin().post(f"/v1/cameras/gate/rules/{name}/evaluate", json=day))
+    found = (await hours(api.admin(), camera="gate", line="door"))[7:10]
+    assert [(e["count"], e["uncountable"]) for e in found] == [(1, False), (2, True), (21, False)]
+    assert found[1]["parts"] == {"left_to_right": 2}
+    counts = ok(await api.admin().get("/v1/cameras/gate/counts", params=day))
+    assert (counts["uncountable"], [e["hits"] for e in counts["items"]]) == (["door"], [24, 24])
+    hits = ok(await api.admin().get("/v1/cameras/gate/hits", params={"rule": "door"}))
+    assert len(hits["items"]) == 24
+    file = await api.admin().get(
+        "/v1/charts/hours.csv", params=DAY | {"camera": "gate", "line": "door"}
+    )
+    rows = list(csv.DictReader(file.content.decode("utf-8-sig").splitlines()))
+    assert [row["at_least"] for row in rows[7:10]] == ["0", "1", "0"]

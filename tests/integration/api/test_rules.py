@@ -233,7 +233,7 @@ async def test_count_of_an_unknown_rule_or_camera_is_an_error(gateway: GatewayFi
         hits = await client.get("/v1/cameras/gate/hits", params={"rule": "none"})
         quiet = await client.get("/v1/cameras/gate/counts", params=SPAN)
     assert (ghost.status_code, rule.status_code, hits.status_code) == (404, 404, 404)
-    assert quiet.json() == {"items": [], "next_cursor": None}
+    assert quiet.json() == {"items": [], "uncountable": [], "next_cursor": None}
 
 
 async def test_rules_and_results_belong_to_a_tenant(gateway: GatewayFixture) -> None:

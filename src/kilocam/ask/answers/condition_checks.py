@@ -19,9 +19,11 @@ from kilocam.ask.caller_data import CallerData
 from kilocam.ask.plan import NO_CONDITION, QuestionPlan, RelatedEvent
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.reads.types import PAGE_SIZE, CameraRule
+from kilocam.ask.wording.event_text import quote
 from kilocam.core import SECOND_US, Span
 from kilocam.events.rules.hits import HitCount
 from kilocam.events.rules.track_rules import RuleHit
+from kilocam.events.rules.uncounted import UNCOUNTED
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event, EventFilter
 from kilocam.events.weak_classes import is_weak
@@ -74,6 +76,7 @@ class ConditionChecks:
     def __init__(self, data: CallerData, zone: tzinfo) -> None:
         self._data, self._zone = data, zone
         self.rules: list[CameraRule] = []
+        self._counts: dict[tuple[CameraRule, int, int], Sequence[HitCount]] = {}
         self._fits: dict[tuple[int | None, int, str], _Fit] = {}
         """By the searched time and the event."""
 
@@ -124,9 +127,24 @@ class ConditionChecks:
         return [
             (rule.camera, each)
             for rule in self.rules_of(plan)
-            for each in await self._data.hit_counts(rule, from_us, to_us)
-            if _fits_hit(plan, each)
+            for each in await self._hit_counts(rule, from_us, to_us)
+            if each.hits and _fits_hit(plan, each)
         ]
+
+    async def find_uncountable(self, plan: QuestionPlan, from_us: int, to_us: int) -> list[str]:
+        """The quoted names of a plan's lines that have missed many."""
+        return [
+            quote(rule.title or rule.name)
+            for rule in self.rules_of(plan)
+            if rule.kind == "line" and from_us < to_us
+            for each in await self._hit_counts(rule, from_us, to_us)
+            if each.kind == UNCOUNTED
+        ]
+
+    async def _hit_counts(self, rule: CameraRule, from_us: int, to_us: int) -> Sequence[HitCount]:
+        if (key := (rule, from_us, to_us)) not in self._counts:
+            self._counts[key] = await self._data.hit_counts(*key)
+        return self._counts[key]
 
     def _of(self, found: PlanResult, events: Sequence[Event]) -> Iterator[_Fit]:
         return filter(None, (self._fits.get((found.from_us, found.to_us, e.id)) for e in events))

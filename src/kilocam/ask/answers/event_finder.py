@@ -153,6 +153,9 @@ class EventFinder:
             added_us=self.added_us,
             times=cameras,
         )
+        if plan.further.rules:
+            lines = await self.conditions.find_uncountable(plan, found.from_us or 0, found.to_us)
+            found = replace(found, uncountable=lines)
         found = replace(found, is_partial=self.is_partial)
         camera_count = len(cameras) if checked_us[1] > checked_us[0] else 0
         return replace(found, coverage=coverage, cameras=camera_count, checked_us=checked_us)

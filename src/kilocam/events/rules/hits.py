@@ -13,12 +13,13 @@ from dataclasses import dataclass, replace
 from itertools import groupby
 from uuid import UUID
 
-from kilocam.core import DAY_US, MINUTE_US, CameraKey, Window
+from kilocam.core import DAY_US, HOUR_US, MINUTE_US, CameraKey, Span, Window
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.camera_rules import Rule, Zone
+from kilocam.core.types.camera_rules import Line, Rule, Zone
 from kilocam.core.types.object_classes import final_label
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
+from kilocam.events.kinds.analysed_pictures import AnalysedPicture
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.group_rules import (
     GROUP_RULE_KINDS,
@@ -30,8 +31,10 @@ from kilocam.events.rules.split_events import find_chains
 from kilocam.events.rules.stays import ZoneVisits, load_zone_visits
 from kilocam.events.rules.track_rules import RuleHit, find_joined_hits, rule_labels, zones_by_name
 from kilocam.events.rules.tracks import ObjectTrack, TrackPoint, build_track
+from kilocam.events.rules.uncounted import UNCOUNTED, find_marks, is_uncountable
 from kilocam.events.transactions import event_transaction, locked_transaction
 from kilocam.events.types import Event, ResultPage
+from kilocam.events.window_pictures import load_pictures
 
 _SQL = load_queries("kilocam.events.rules")
 
@@ -48,13 +51,20 @@ _NO_EVENT = str(UUID(int=0))
 
 
 async def apply_rules(
-    transaction: Transaction, rules_of: LoadRules, window: Window, touched: Sequence[str]
+    transaction: Transaction,
+    rules_of: LoadRules,
+    window: Window,
+    touched: Sequence[str],
+    pictures: Sequence[AnalysedPicture] = (),
 ) -> None:
-    """Update the rule hits of events that a window has changed."""
+    """Update the rule hits of events that a window has changed, and the marks of its pictures."""
     tenant, camera = window.tenant, window.camera
-    if not touched:
+    if not (touched or any(each.missed for each in pictures)):
         return
     rules = await rules_of(transaction, tenant, camera)
+    await _put(transaction, window.key, list(find_marks(pictures, rules)))
+    if not touched:
+        return
     alone = [rule for rule in rules if rule.kind not in GROUP_RULE_KINDS]
     if alone:  # most cameras have no rules
         # The window may show that such an event is another object after all.
@@ -71,7 +81,7 @@ async def apply_rules(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HitCount:
-    """Number of hits of a rule."""
+    """Number of hits of a rule. One of the kind `UNCOUNTED` has none: its line has missed many."""
 
     rule: str
     kind: str
@@ -133,7 +143,15 @@ class RuleHitStore:
         """Number of hits in [from, to) by rule, direction and class."""
         async with event_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(_SQL["count_hits"], tenant, camera, rule, from_us, to_us)
-        return tuple(HitCount(**row) for row in rows)
+            marks = await transaction.fetch(
+                _SQL["count_marks"], tenant, camera, rule, from_us, to_us
+            )
+        counts = [HitCount(**row) for row in rows]
+        return *counts, *(
+            HitCount(rule=row["rule"], kind=UNCOUNTED, direction=None, label="", hits=0)
+            for row in marks
+            if is_uncountable(row["by_hour"], sum(e.hits for e in counts if e.rule == row["rule"]))
+        )
 
     async def zone_visits(self, tenant: str, events: Sequence[Event]) -> ZoneVisits:
         """When these events were in which zones."""
@@ -195,6 +213,8 @@ class RuleHitStore:
             await self._minutes(key, rule, from_us, to_us)
         else:
             events = await self._events(key, rule, from_us, to_us, since_us)
+        if isinstance(found.test, Line):
+            await self._marks(key, rule, max(from_us, since_us), to_us)
         counts = await self.counts(tenant, camera, rule=rule, from_us=from_us, to_us=to_us)
         return EvaluationResult(events=events, hits=sum(each.hits for each in counts))
 
@@ -222,6 +242,14 @@ class RuleHitStore:
             if len(batch) < BATCH_EVENTS:
                 return count
             last = batch[-1]
+
+    async def _marks(self, key: CameraKey, name: str, from_us: int, to_us: int) -> None:
+        for start_us in range(from_us, to_us, HOUR_US):
+            span = Span(start_us=start_us, end_us=min(to_us, start_us + HOUR_US))
+            async with locked_transaction(self._database, key) as transaction:
+                rule, _ = await self._rule(transaction, key, name)
+                marks = find_marks(await load_pictures(transaction, key, span), [rule])
+                await _put(transaction, key, await asyncio.to_thread(list, marks))
 
     async def _minutes(self, key: CameraKey, name: str, from_us: int, to_us: int) -> None:
         first = from_us // MINUTE_US * MINUTE_US

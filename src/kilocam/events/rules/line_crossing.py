@@ -1,6 +1,6 @@
 """Line crossing: when an object crosses a line, and in which direction."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from itertools import pairwise
 
 from kilocam.core.types.camera_rules import Line
@@ -8,32 +8,44 @@ from kilocam.core.types.geometry import segments_touch, side_of_line
 from kilocam.events.rules.tracks import BORDER_TOLERANCE, TrackPoint
 
 LEFT_TO_RIGHT, RIGHT_TO_LEFT = "left_to_right", "right_to_left"
+_FLICKER_US, _FLICKER_SIZES = 2_000_000, 0.75
+"""The box of somebody in a group jumps to a neighbour and back within this time and distance."""
 
 
-def line_crossings(line: Line, points: Sequence[TrackPoint]) -> Iterator[tuple[int, str]]:
+def line_crossings(line: Line, points: Sequence[TrackPoint]) -> list[tuple[int, str]]:
     """When an object crossed a line, and in which direction.
 
     A crossing counts once the object is clearly on the other side. Its time and place are those of
-    the last step across the line. Steps beyond the ends of the line do not count.
+    the last step across the line. Steps beyond the ends of the line do not count. Nor does a box
+    that jumps across and back.
     """
-    before, path = 0, list[TrackPoint]()
+    before, path, crossings = 0, list[TrackPoint](), list[tuple[int, str]]()
+    is_near = False  # to the line, since the last crossing
     for seen in points:
         path.append(seen)
-        now = _clear_side(line, seen)
+        now = _clear_side(line, seen, BORDER_TOLERANCE)
         if now == 0:
             continue
         if before not in (0, now):
             at_us, one, other = _last_crossing(line, path, now)
-            if segments_touch(line.first, line.second, one.foot, other.foot):
-                yield at_us, LEFT_TO_RIGHT if now > 0 else RIGHT_TO_LEFT
+            if not segments_touch(line.first, line.second, one.foot, other.foot):
+                is_near = False
+            elif is_near and at_us - crossings[-1][0] < _FLICKER_US:
+                del crossings[-1]
+                is_near = False
+            else:
+                crossings.append((at_us, LEFT_TO_RIGHT if now > 0 else RIGHT_TO_LEFT))
+                is_near = True
+        is_near &= not _clear_side(line, seen, _FLICKER_SIZES)
         before, path = now, [seen]
+    return crossings
 
 
-def _clear_side(line: Line, seen: TrackPoint) -> int:
-    """The side of the line an object is clearly on: 1 right, -1 left, 0 too close to tell."""
+def _clear_side(line: Line, seen: TrackPoint, sizes: float) -> int:
+    """The side of the line: 1 right, -1 left, 0 within so many of the object's sizes."""
     (x0, y0), (x1, y1), (_, _, w, h) = line.first, line.second, seen.box
     off = side_of_line(line.first, line.second, seen.foot)
-    may_differ = BORDER_TOLERANCE * (abs(x1 - x0) * h + abs(y1 - y0) * w)
+    may_differ = sizes * (abs(x1 - x0) * h + abs(y1 - y0) * w)
     return 0 if abs(off) <= may_differ else 1 if off > 0 else -1
 
 

@@ -34,10 +34,10 @@ delete from rule_hit where tenant = $1 and camera = $2 and rule = $3 and kind <>
   and at >= $5 and at < $6;
 
 -- name: put_hit
--- Stores a rule hit.
+-- Stores a rule hit. A window that is written again has the marks that it had.
 insert into rule_hit (tenant, camera, rule, at, event, ordinal, kind, version, label, direction,
   value, uncertainty)
-values ($1, $2, $3, $4, $5::text::uuid, $6, $7, $8, $9, $10, $11, $12);
+values ($1, $2, $3, $4, $5::text::uuid, $6, $7, $8, $9, $10, $11, $12) on conflict do nothing;
 
 -- name: put_zones
 -- Updates the zones of events that began since a time, from their hits.
@@ -72,6 +72,15 @@ select rule, kind, direction, label, count(*) as hits from rule_hit
 where tenant = $1 and camera = $2 and ($3::text is null or rule = $3) and at >= $4 and at < $5
   and ordinal >= 0
 group by rule, kind, direction, label order by rule, kind, direction, label;
+
+-- name: count_marks
+-- For each line of a camera, the number of its marks (`uncounted.py`) in each hour of [from, to).
+select rule, array_agg(marks) as by_hour from (
+  select rule, count(*) as marks from rule_hit
+  where tenant = $1 and camera = $2 and ($3::text is null or rule = $3) and at >= $4 and at < $5
+    and kind = 'uncounted'
+  group by rule, date_trunc('hour', at)
+) each group by rule order by rule;
 
 -- name: zone_visits
 -- When some events were in which zones.
@@ -133,5 +142,5 @@ order by c.start;
 -- name: continuing_events
 -- Events that took over a visit from another one within two minutes of a time range.
 select distinct event::text as id from rule_hit
-where tenant = $1 and camera = $2 and ordinal < 0
+where tenant = $1 and camera = $2 and ordinal = -1
   and at between $3::timestamptz - interval '2 minutes' and $4::timestamptz + interval '2 minutes';

@@ -7,7 +7,7 @@ from kilocam.core.database import Transaction, integer_array, text_array
 from kilocam.core.ids import whole_partition
 from kilocam.events.columns import load_event_queries
 from kilocam.events.kinds.analysis_results import OfferedWindow, SkippedWindow, WindowResult
-from kilocam.events.store.window_pictures import save_pictures
+from kilocam.events.window_pictures import save_pictures
 
 _SQL = load_event_queries()
 

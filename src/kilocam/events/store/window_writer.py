@@ -312,7 +312,7 @@ class WindowWriter:
         ordered = sorted(group, key=_write_order)
         async with self._locked_transaction(tenant, ordered) as transaction:
             new, known = await save_new_windows(transaction, ordered)
-            if saved := [each for each in new if each.objects]:
+            if saved := [each for each in new if each.objects or _has_missed(each)]:
                 await use_custom_plans(transaction)  # planning costs little for this many rows
                 await self._add_objects(transaction, tenant, [(each, []) for each in saved])
         return known
@@ -324,7 +324,8 @@ class WindowWriter:
         added = [(result.window, each) for result, _ in saved for each in result.objects]
         all_lost = {event for _, lost in saved for event in lost}
         await add_contributions(transaction, tenant, ContributionKind.DETECTION, added, all_lost)
-        if self._rules_of is None or not (added or all_lost):
+        has_missed = any(_has_missed(result) for result, _ in saved)
+        if self._rules_of is None or not (added or all_lost or has_missed):
             return
         cameras: Sequence[str] = sorted({result.window.camera for result, _ in saved})
         if self._with_rules is not None:
@@ -332,7 +333,9 @@ class WindowWriter:
         for result, lost in saved:
             if result.window.camera in cameras:
                 touched = sorted({*lost, *(each.event_id for each in result.objects)})
-                await apply_rules(transaction, self._rules_of, result.window, touched)
+                await apply_rules(
+                    transaction, self._rules_of, result.window, touched, result.pictures
+                )
 
     async def _skip_group(self, tenant: str, day: date, group: Sequence[SkippedWindow]) -> int:
         """Save skipped windows; returns how many can never be stored."""
@@ -432,3 +435,7 @@ def _days(result: WindowResult) -> set[date]:
     """The days on which the events of a window's objects may begin."""
     days = {valid_day(each.first_us) for each in result.objects}
     return {day for day in days if day is not None}
+
+
+def _has_missed(result: WindowResult) -> bool:
+    return any(each.missed for each in result.pictures)

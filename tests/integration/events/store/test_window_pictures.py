@@ -16,7 +16,7 @@ from kilocam.events.kinds.analysed_pictures import AnalysedPicture, JudgedBox, V
 from kilocam.events.partitions import drop_old_pictures
 from kilocam.events.reports.timeline.event_timeline import EventTimeline
 from kilocam.events.store.expired_enrichments import EnrichmentExpiry
-from kilocam.events.store.window_pictures import MAX_BOXES
+from kilocam.events.window_pictures import MAX_BOXES
 from kilocam.fleet.erasure import TenantErasure
 
 pytestmark = pytest.mark.asyncio
@@ -65,7 +65,7 @@ async def test_random_pictures_come_back_as_written(env: EventsFixture):
             for score in scores
         ]
         motion = tuple(box() for _ in range(chance.randint(0, 3)))
-        return AnalysedPicture(at_us, motion, chance.random() < 0.5, tuple(boxes))
+        return AnalysedPicture(at_us, motion, chance.random() < 0.5, tuple(boxes), motion[1:])
 
     results = [
         replace(

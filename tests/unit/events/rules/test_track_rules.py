@@ -68,6 +68,13 @@ def test_crossing_and_returning_gives_two_hits() -> None:
     assert [(h.direction, h.ordinal) for h in hits] == [("left_to_right", 0), ("right_to_left", 1)]
 
 
+def test_box_that_jumps_across_a_line_and_back_is_no_crossing() -> None:
+    jump = [(0, 0.5, 0.45), (0.3, 0.5, 0.56), (0.9, 0.5, 0.45)]
+    assert found(walk(jump), ACROSS) == []
+    assert len(found(walk([*jump, (1.5, 0.5, 0.6)]), ACROSS)) == 1
+    assert len(found(walk([*jump[:2], (5, 0.5, 0.56), (6, 0.5, 0.45)]), ACROSS)) == 2
+
+
 def test_rule_ignores_other_classes() -> None:
     car = walk([(0, 0.5, 0.3), (1, 0.5, 0.7)], label="car")
     assert found(car, {**ACROSS, "classes": ["person"]}) == []

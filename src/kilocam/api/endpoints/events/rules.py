@@ -14,6 +14,7 @@ from kilocam.core.types.api_model import ApiModel, CameraId, Moment, RangeIn
 from kilocam.core.types.camera_rules import IGNORE_KIND
 from kilocam.core.types.object_classes import PACKAGE
 from kilocam.events import RuleHit, RuleHitStore, explain_unknown_class
+from kilocam.events.rules.uncounted import UNCOUNTED
 from kilocam.events.visibility.camera_lookup import CameraLookup, refuse_unknown_cameras
 from kilocam.fleet import Fleet, OptionalName, Role, RuleTitle, StoredRule, load_rule_titles
 from kilocam.fleet.access import Caller, Problem, Reach, check_time_order
@@ -214,6 +215,14 @@ class CountList(ApiModel):
     """Numbers of results by rule, direction and class."""
 
     items: list[CountOut]
+    uncountable: Annotated[
+        list[str],
+        Field(
+            default_factory=list,
+            description="Lines whose numbers mean `at least`: much has moved across them that the "
+            "detector did not find. A lower view or a larger detector helps.",
+        ),
+    ]
     next_cursor: None = None
 
 
@@ -350,7 +359,10 @@ class RuleEndpoints(EndpointSet):
         )
         if not counts:
             await self._refuse_unknown(caller.tenant, given.id, given.rule)
-        return CountList(items=[CountOut(**asdict(each)) for each in counts])
+        return CountList(
+            items=[CountOut(**asdict(each)) for each in counts if each.kind != UNCOUNTED],
+            uncountable=[each.rule for each in counts if each.kind == UNCOUNTED],
+        )
 
     async def _refuse_unknown(self, tenant: str, camera: str, rule: str) -> None:
         """Raise 404 for an unknown rule or camera: an empty answer would be misleading."""

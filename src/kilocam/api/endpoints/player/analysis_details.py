@@ -14,8 +14,8 @@ from kilocam.core.types.geometry import Box, overlaps
 from kilocam.events.kinds.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
 from kilocam.events.kinds.analysis_results import SkipReason
 from kilocam.events.reports.timeline.event_timeline import EventTimeline, ObjectTrack
-from kilocam.events.store.window_pictures import ANALYSED, StoredWindow
 from kilocam.events.visibility.camera_lookup import CameraLookup
+from kilocam.events.window_pictures import ANALYSED, StoredWindow
 from kilocam.fleet import Role
 from kilocam.fleet.access import Caller, Problem, Reach, check_time_order
 

@@ -75,6 +75,10 @@ class ChartHourOut(ApiModel):
         float | None,
         Field(description="Mean of the 7 days before. Null: fewer than 3 of them were analysed."),
     ]
+    uncountable: Annotated[
+        bool,
+        Field(description="`count` means `at least`: much crossed the line that was not detected."),
+    ] = False
 
 
 class HourlyCountsOut(RegionalAnswer):
@@ -216,6 +220,7 @@ def _chart_hour_out(hour: ChartHour) -> ChartHourOut:
         parts=dict(hour.parts),
         analysed=round(hour.analysed, 3),
         usual=None if hour.usual is None else round(hour.usual, 1),
+        uncountable=hour.is_uncountable,
     )
 
 
@@ -231,7 +236,8 @@ def _write_hours_csv(hours: Sequence[ChartHour], zone: tzinfo, silent: Sequence[
     columns = ["hour", "utc", "state", "analysed_percent", "usual", "count"]
     names = ("".join(each if each.isalnum() else "_" for each in part) for part in parts)
     remark = {"silent_regions": " ".join(silent)} if silent else {}
-    writer.writerow([*columns, *(f"count_{name}" for name in names), *remark])
+    doubt = ["at_least"] * any(hour.is_uncountable for hour in hours)
+    writer.writerow([*columns, *(f"count_{name}" for name in names), *doubt, *remark])
     for hour in hours:
         out = _chart_hour_out(hour)
         writer.writerow(
@@ -243,6 +249,7 @@ def _write_hours_csv(hours: Sequence[ChartHour], zone: tzinfo, silent: Sequence[
                 out.usual,
                 out.count,
                 *(None if out.count is None else out.parts.get(part, 0) for part in parts),
+                *[int(out.uncountable)] * len(doubt),
                 *remark.values(),
             ]
         )

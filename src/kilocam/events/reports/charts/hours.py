@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 
 from kilocam.core.units import HOUR_US
 from kilocam.events.reports.digest.anomalies import MIN_DAYS
+from kilocam.events.rules.uncounted import UNCOUNTED, is_uncountable
 from kilocam.events.search.clock_times import local_time_us
 
 Numbers = NDArray[np.float64]
@@ -42,7 +43,7 @@ class CountedDay:
     analysed: Numbers
     """Share of the hour in which an event would have been found."""
     parts: Sequence[Mapping[str, int]]
-    """For each hour the counts by class, or by direction."""
+    """For each hour the counts by class, or by direction and with the marks of the line."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -59,6 +60,8 @@ class ChartHour:
     usual: float | None
     camera_count: int
     """The cameras of whose time `analysed` is a share."""
+    is_uncountable: bool = False
+    """Much has moved across the line that the detector did not find."""
 
 
 def hour_bounds(day: date, zone: tzinfo) -> list[int]:
@@ -113,7 +116,8 @@ def chart_hours(
         expected = has_rule & ((recorded_since < end_us) | (day.recorded[:, n] > 0))
         shares = day.analysed[:, n] * _share_after(counted_since, start_us, min(end_us, now_us))
         analysed = float(shares.sum() / max(expected.sum(), 1))
-        count = sum(day.parts[n].values())
+        parts = {name: many for name, many in day.parts[n].items() if name != UNCOUNTED}
+        count = sum(parts.values())
         state: HourState = "complete" if analysed >= _COMPLETE_SHARE else "partial"
         if count or analysed:
             state = "running" if end_us > now_us else state
@@ -129,11 +133,12 @@ def chart_hours(
                 start_us=start_us,
                 end_us=end_us,
                 state=state,
-                parts=day.parts[n],
+                parts=parts,
                 analysed=analysed,
                 count=count if count or analysed else None,
                 usual=_sum_known(compared),
                 camera_count=int(expected.sum()),
+                is_uncountable=is_uncountable([day.parts[n].get(UNCOUNTED, 0)], count),
             )
         )
     return hours
@@ -161,6 +166,7 @@ def add_hours(hours: Sequence[ChartHour], unknown_cameras: int) -> ChartHour:
         state=state,
         analysed=analysed,
         camera_count=camera_count,
+        is_uncountable=any(each.is_uncountable for each in hours),
         count=sum(counts) if counts else None,
         parts=sum((Counter(each.parts) for each in hours), Counter[str]()),
         usual=sum(each or 0.0 for each in means) if means and None not in means else None,

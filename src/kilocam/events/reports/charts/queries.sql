@@ -20,10 +20,12 @@ group by 1, 2;
 
 -- name: crossings
 -- Crossings of a line by direction and by the index of the time in $6 after which they happened.
-select camera, direction, width_bucket(at, $6::timestamptz[]) - 1 as hour, count(*) as crossings
+-- Its marks (`rules/uncounted.py`) have their kind as the direction.
+select camera, coalesce(direction, kind) as direction,
+  width_bucket(at, $6::timestamptz[]) - 1 as hour, count(*) as crossings
 from rule_hit
 where tenant = $1 and camera = any($2::text[]) and at >= $3 and at < $4 and rule = $5
-  and kind = 'line' and ($7::text[] is null or label = any($7))
+  and (kind = 'uncounted' or kind = 'line' and ($7::text[] is null or label = any($7)))
 group by 1, 2, 3;
 
 -- name: first_hits

@@ -29,6 +29,7 @@ from kilocam.events.reports.charts.hours import (
     window_shares,
 )
 from kilocam.events.reports.digest.daily_digest import DAYS_BEFORE, DigestService, EventCounts
+from kilocam.events.rules.uncounted import UNCOUNTED
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.store.erased_times import load_erasure_version
 from kilocam.events.transactions import custom_plan_transaction
@@ -240,7 +241,7 @@ def _add_up(
     for each in counts:
         for hour, count in each.by_part.items():
             parts[hour][each.label] += count
-            if each.camera in events:
+            if each.camera in events and each.label != UNCOUNTED:
                 events[each.camera][hour] += count
     return np.array(list(events.values()), np.float64).reshape(len(cameras), hours), parts
 

@@ -12,9 +12,9 @@ from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES
 from kilocam.events.search.ranking import earliest_event_start, filter_parameters
-from kilocam.events.store.window_pictures import StoredWindow, load_stored_windows
 from kilocam.events.transactions import custom_plan_transaction
 from kilocam.events.types import Event, EventFilter, event_from_row
+from kilocam.events.window_pictures import StoredWindow, load_stored_windows
 
 _SQL = load_event_queries("kilocam.events.reports.timeline")
 MAX_CONTRIBUTIONS = 100_000

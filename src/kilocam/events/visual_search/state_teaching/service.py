@@ -22,7 +22,6 @@ from kilocam.events.kinds.state_boxes import (
     TaughtBox,
 )
 from kilocam.events.state_boxes.store import StateBoxStore
-from kilocam.events.store.window_pictures import find_motion
 from kilocam.events.transactions import custom_plan_transaction
 from kilocam.events.visual_search.state_teaching.interfaces import BoxModel
 from kilocam.events.visual_search.state_teaching.varied_pictures import (
@@ -38,6 +37,7 @@ from kilocam.events.visual_search.states.appearance import (
 )
 from kilocam.events.visual_search.states.classifier import StateClassifier, StateVerdict
 from kilocam.events.visual_search.states.default_words import default_words
+from kilocam.events.window_pictures import find_motion
 from kilocam.recording.playback import NoFootage, NoPicture, Playback
 
 _Tested = tuple[StateClassifier, dict[int, StateVerdict]]

@@ -2,7 +2,7 @@
 import { ComponentChildren } from "preact";
 import { ChartHourOut } from "../operations";
 import { Filters, addressOfHour } from "./filters";
-import { Series, describeState, formatCount, nameHours } from "./hours";
+import { Series, describeState, formatCount, formatLeast, nameHours } from "./hours";
 import { t } from "../i18n";
 
 const MAX_GRID_LINES = 5;
@@ -85,7 +85,7 @@ type Facts = { name: string; hour: ChartHourOut; series: Series[]; silent: strin
 /** The tooltip, and the link's name for screen readers. */
 function HourFacts({ name, hour, series, silent }: Facts) {
   const lines = [
-    ...(hour.count === null ? [] : series.map((each) => `${each.name}: ${formatCount(each.count(hour))}`)),
+    ...(hour.count === null ? [] : series.map((each) => `${each.name}: ${formatLeast(each.count(hour), [hour])}`)),
     hour.usual !== null && `${t("Usual day")}: ${formatCount(hour.usual)}`,
     describeState(hour, silent),
   ];

@@ -3,7 +3,8 @@ import { ChartHourOut } from "../operations";
 import { Charted, HourBars } from "./HourBars";
 import { Filters, addressOfHour } from "./filters";
 import { Trouble } from "../ui/Form";
-import { describeState, formatCount, nameHours, seriesOf, sum, useHours } from "./hours";
+import { describeState, formatCount, formatLeast, nameHours, seriesOf, sum, useHours } from "./hours";
+import { uncountableText } from "../rules/kinds";
 import { t } from "../i18n";
 import "./charts.css";
 
@@ -22,6 +23,7 @@ export function HourChart({ filters }: { filters: Filters }) {
           {hasUsual && !silent && hours.every(({ usual }) => usual === null) && (
             <small>{t("A usual day appears once three earlier days were analysed.")}</small>
           )}
+          {hours.some(({ uncountable }) => uncountable) && <small data-testid="uncountable">{uncountableText()}</small>}
           <HourTable {...charted} />
         </>
       )}
@@ -31,7 +33,7 @@ export function HourChart({ filters }: { filters: Filters }) {
 
 /** Only complete hours are compared, or a camera that failed would look like a quiet day. */
 function compareWithUsual(hours: ChartHourOut[]): string {
-  const compared = hours.filter(({ state, usual }) => state === "complete" && usual !== null);
+  const compared = hours.filter(({ state, usual, uncountable }) => state === "complete" && usual !== null && !uncountable);
   const usual = sum(compared.map((hour) => hour.usual));
   if (usual < 1) return "–";
   const percent = Math.round((100 * sum(compared.map(({ count }) => count))) / usual - 100);
@@ -44,7 +46,7 @@ function Totals({ hours, filters }: Charted) {
   const totals = [
     [
       filters.line ? t("Line crossings") : t("Events"),
-      formatCount(counts.some((each) => each !== null) ? sum(counts) : null),
+      formatLeast(counts.some((each) => each !== null) ? sum(counts) : null, hours),
     ],
     [t("Against a usual day"), compareWithUsual(hours)],
     [t("Busiest hour"), highest ? nameHours(hours)[counts.indexOf(highest)] : "–"],
@@ -112,7 +114,7 @@ function HourTable({ hours, series, filters, silent }: Charted) {
                 {series.map(({ name, count }) => (
                   <td key={name}>{formatCount(hour.count === null ? null : count(hour))}</td>
                 ))}
-                <td>{formatCount(hour.count)}</td>
+                <td>{formatLeast(hour.count, [hour])}</td>
                 <td>{formatCount(hour.usual)}</td>
                 <td>{describeState(hour, silent)}</td>
               </tr>

@@ -56,6 +56,10 @@ export function nameHours(hours: ChartHourOut[]): string[] {
     );
 }
 
+/** A count of some hours, which is a lower limit if a line could not count in one of them. */
+export const formatLeast = (count: number | null, hours: ChartHourOut[]): string =>
+  count !== null && hours.some(({ uncountable }) => uncountable) ? t("at least {0}", formatCount(count)) : formatCount(count);
+
 export const describeState = ({ state, analysed }: ChartHourOut, silent: string): string =>
   ({
     complete: "",

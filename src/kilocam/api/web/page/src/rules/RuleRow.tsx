@@ -2,8 +2,8 @@
 import { Bell, BellPlus, ChartColumn, History, Pencil, Trash2 } from "lucide-preact";
 import { api } from "../api";
 import { ApplyToPast } from "./ApplyToPast";
-import { BLURRED, Rule, hasHits, isOnlyForParcels, kindOf, pointsOf } from "./kinds";
-import { CountOut, NotificationRuleOut } from "../operations";
+import { BLURRED, Rule, hasHits, isOnlyForParcels, kindOf, pointsOf, uncountableText } from "./kinds";
+import { CountList, CountOut, NotificationRuleOut } from "../operations";
 import { IconButton } from "../ui/IconButton";
 import { Loaded } from "../ui/useLoad";
 import { Menu } from "../ui/Menu";
@@ -101,7 +101,7 @@ async function confirmRemoval(given: Given): Promise<boolean> {
 }
 
 /** `Today 4 in, 6 out`. */
-function describeToday(rule: Rule, counts?: CountOut[]): string {
+function describeToday(rule: Rule, counts?: CountList): string {
   if (rule.kind === "mask") return t("not shown to viewers");
   if (rule.kind === "ignore") {
     const classes = rule.classes?.map((each) => className(each, 2)).join(", ");
@@ -109,10 +109,11 @@ function describeToday(rule: Rule, counts?: CountOut[]): string {
   }
   if (rule.hides) return t("Mostly blurred for viewers: {0}", labelsOf(rule.hides, BLURRED).join(", "));
   if (!counts) return "…";
-  const mine = counts.filter((count) => count.rule === rule.name);
+  const mine = counts.items.filter((count) => count.rule === rule.name);
   const sum = (of: CountOut[]) => of.reduce((all, count) => all + count.hits, 0);
   if (isOnlyForParcels(rule)) return t("Today {0} delivered or taken", sum(mine));
   if (rule.kind !== "line") return t("Today {0}", sum(mine));
   const there = sum(mine.filter((count) => count.direction === "left_to_right"));
-  return t("Today {0} in, {1} out", there, sum(mine) - there);
+  if (!counts.uncountable?.includes(rule.name)) return t("Today {0} in, {1} out", there, sum(mine) - there);
+  return `${t("Today at least {0} in, {1} out", there, sum(mine) - there)}. ${uncountableText()}`;
 }

@@ -94,3 +94,7 @@ export const hidesParts = (kind: Kind): boolean => kind === "mask" || kind === "
 export const hasHits = (kind: Kind): boolean => !hidesParts(kind) && kind !== "ignore";
 
 export const pointsOf = (rule: Rule) => (rule.polygon ?? rule.image ?? rule.line ?? []) as Point[];
+
+/** Why the count of a line is too low, and the remedy. */
+export const uncountableText = (): string =>
+  t("Much moves across this line that the detector does not find. Mount the camera lower, or add a larger detector.");

@@ -1,7 +1,7 @@
 // The rules of a camera, what they counted today, and the one that is being drawn or changed.
 import { useState } from "preact/hooks";
 import { api, iso } from "../api";
-import { CountOut } from "../operations";
+import { CountList } from "../operations";
 import { Kind, Point, Rule, hasHits } from "./kinds";
 import { midnight } from "../format";
 import { useLoad } from "../ui/useLoad";
@@ -13,7 +13,7 @@ export type Draft = { kind: Kind; points: Point[]; corner: number; rule?: Rule; 
 
 export type Rules = {
   rules: Rule[];
-  counts?: CountOut[];
+  counts?: CountList;
   isLoaded: boolean;
   draft: Draft | null;
   draw: (draft: Draft | null) => void;
@@ -30,7 +30,7 @@ export function useRules(id: string): Rules {
   const reload = () => [reloadRules, areas.reload].forEach((each) => each());
   const counts = useLoad(async () => {
     if (!rules.some(({ kind }) => hasHits(kind))) return undefined;
-    return (await api("count_hits", { id, from: iso(midnight(Date.now())), to: iso(Date.now()) })).items;
+    return api("count_hits", { id, from: iso(midnight(Date.now())), to: iso(Date.now()) });
   }, [data]).data;
   return { rules, counts, isLoaded: !!data, draft, draw, reload };
 }

@@ -7,7 +7,7 @@ here, because their row in `window_state` implies that picture. The others get o
 import asyncio
 import json
 import zlib
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from kilocam.core import SECOND_US, CameraKey, Span
@@ -18,7 +18,7 @@ from kilocam.events.kinds.analysed_pictures import AnalysedPicture, JudgedBox, V
 from kilocam.events.kinds.analysis_results import WindowResult
 from kilocam.events.partitions import KEEP_PICTURES_US
 
-_SQL = load_queries("kilocam.events.store", "window_pictures.sql")
+_SQL = load_queries("kilocam.events", "window_pictures.sql")
 
 ANALYSED = "analysed"
 """The outcome of a window that was not skipped."""
@@ -34,6 +34,8 @@ _DEFLATE_BITS = -11
 """No header, and a small history: setting up the usual one takes longer than compressing."""
 _MAX_SAMPLED = 20_000
 _VERDICTS = {each.value: each for each in Verdict}
+_MISSED = "missed"
+"""Ways are stored as boxes with this verdict, which earlier releases leave out."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -88,17 +90,23 @@ async def load_stored_windows(
     return [each for each in windows if each.start_us < span.end_us]
 
 
+async def load_pictures(
+    transaction: Transaction, key: CameraKey, span: Span, round_number: int = 0
+) -> Iterator[AnalysedPicture]:
+    """The pictures of some hours, or a sample of a longer time; they are unpacked on demand."""
+    rows = await transaction.fetch(
+        _SQL["sampled_pictures"], *key, span.start_us, span.end_us, _MAX_SAMPLED, round_number
+    )
+    return (picture for row in rows for picture in _unpack(row["pictures"], row["start_us"]))
+
+
 async def find_motion(
     transaction: Transaction, key: CameraKey, span: Span, box: Box, round_number: int
 ) -> list[int]:
     """The times of pictures with motion in a box; the motion that fits it best comes first."""
-    rows = await transaction.fetch(
-        _SQL["sampled_pictures"], *key, span.start_us, span.end_us, _MAX_SAMPLED, round_number
-    )
     found = (
         (-overlap, picture.at_us)
-        for row in rows
-        for picture in _unpack(row["pictures"], row["start_us"])
+        for picture in await load_pictures(transaction, key, span, round_number)
         if (overlap := max((iou(each, box) for each in picture.motion), default=0))
     )
     return [at_us for _, at_us in await asyncio.to_thread(lambda: sorted(found))]
@@ -152,7 +160,8 @@ def _pack(result: WindowResult) -> bytes:
                     _scale_box(each.box),
                 )
                 for each in sorted(picture.boxes, key=lambda each: -each.score)[:MAX_BOXES]
-            ],
+            ]
+            + [("", _MISSED, "", 0, _scale_box(each)) for each in picture.missed],
         )
         for picture in result.pictures
     ]
@@ -171,6 +180,7 @@ def _unpack(packed: bytes, start_us: int) -> list[AnalysedPicture]:
                 for label, verdict, event_id, score, box in boxes
                 if verdict in _VERDICTS  # during an upgrade, a newer analyst may know more
             ),
+            missed=tuple(_unscale_box(each[-1]) for each in boxes if each[1] == _MISSED),
         )
         for offset_ms, has_run, motion, boxes in json.loads(zlib.decompress(packed, _DEFLATE_BITS))
     ]
