@@ -37,7 +37,9 @@ def films(tmp_path: Path) -> Path:
             writer.write(av.VideoFrame.from_ndarray(picture, format="rgb24"))
         writer.close()
     visits = [{"class": name, "first": 2, "last": 12} for name in ("person", "dog")]
-    labels = {"labels": "model-labelled", "films": [{"file": "street.mp4", "visits": visits}]}
+    lines = [{"line": [[0.6, 1], [0.6, 0]], "left_to_right": 0, "right_to_left": 0}]
+    film = {"file": "street.mp4", "visits": visits, "lines": lines}
+    labels = {"labels": "model-labelled", "films": [film]}
     (tmp_path / "labels.json").write_text(json.dumps(labels))
     return tmp_path
 
@@ -47,6 +49,7 @@ def test_walkers_in_an_mp4_file_are_found_and_a_dog_is_missed(films: Path) -> No
     assert figures["by_class"] == {"animal": [0, 1], "person": [1, 1]}
     assert figures["labels"] == "model-labelled"
     assert figures["cpu_s"] > 0
+    assert (figures["crossings"], figures["count_error"] > 0) == (0, True)  # the walkers cross it
 
 
 @pytest.mark.parametrize("design", ["kilocam", "ffmpeg"])

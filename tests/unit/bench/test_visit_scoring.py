@@ -6,6 +6,7 @@ import pytest
 
 from kilocam.cli.bench.visits.event_log import EventLog
 from kilocam.cli.bench.visits.labels import LabelledFilm
+from kilocam.cli.bench.visits.line_counts import LineCount
 from kilocam.cli.bench.visits.report import VisitReport
 from kilocam.cli.bench.visits.scoring import PlayedFilm, ReceivedEvent, score_visits
 
@@ -35,6 +36,17 @@ def _report(visits: list[dict], *events: ReceivedEvent, **labels) -> VisitReport
 def _count(visits: list[dict], *events: ReceivedEvent, **labels) -> tuple[object, object]:
     figures = _report(visits, *events, **labels).figures()
     return figures["found"], figures["false_events"]
+
+
+def test_lines_are_scored_apart_from_those_that_say_at_least() -> None:
+    line = LineCount(
+        film="a", line=1, direction="in", labelled=24, counted=22, is_uncountable=False
+    )
+    counts = [line, replace(line, counted=25), replace(line, line=2, is_uncountable=True)]
+    report = replace(_report([], _event(105), counts_only=True), counts=counts)
+    names = "false_events", "crossings", "count_error", "uncountable_lines"
+    assert [report.figures()[name] for name in names] == [0, 48, 3, 1]
+    assert "a, line 2, in: at least 22 of 24" in report.as_text()
 
 
 def test_figures_of_a_run() -> None:

@@ -10,10 +10,12 @@ from kilocam.cli.bench.cpu_usage import UsageMeter
 from kilocam.cli.bench.lost_packets import camera_id
 from kilocam.cli.bench.visits.event_log import EventLog
 from kilocam.cli.bench.visits.labels import read_film_set
+from kilocam.cli.bench.visits.line_counts import count_lines, draw_lines
 from kilocam.cli.bench.visits.programme import CutFilm, Pace, cut_film, plan_takes
 from kilocam.cli.bench.visits.report import VisitReport
 from kilocam.cli.bench.visits.run import BenchServer, FilmRun, running_server
 from kilocam.cli.bench.visits.scoring import PlayedFilm
+from kilocam.client import Client
 from kilocam.core import ConfigError, KilocamError, format_time, parse_time
 from kilocam.media.codecs import MediaTrack, Mp4Writer, Sample, rtp_picture_format
 
@@ -37,7 +39,10 @@ def measure_imported_visits(
     film_set, files = read_film_set(folder), {}
     with tempfile.TemporaryDirectory(prefix="kilocam-films-") as name:
         for number, labels in enumerate(film_set.select(only)):
-            film, path = cut_film(folder, labels), Path(name) / f"{number}.mp4"
+            film, path = (
+                cut_film(folder, labels, needs_empty=not uncut),
+                Path(name) / f"{number}.mp4",
+            )
             if uncut:
                 files[path] = write_film(path, film.uncut(), [0], 0)
                 continue
@@ -94,7 +99,17 @@ def import_films(server: BenchServer, files: Mapping[Path, PlayedFilm]) -> FilmR
             for event in page["items"]:
                 log.add(event, parse_time(event["start"]) / 1e6)
     played = list(files.values())
-    return FilmRun(played=played, log=log, since_s=START_S, usage=usage, detector=server.detector)
+    with Client(server.url, server.token) as client:
+        draw_lines(client, [each.labels for each in played])
+        counts = list(count_lines(client, played))
+    return FilmRun(
+        played=played,
+        log=log,
+        since_s=START_S,
+        usage=usage,
+        detector=server.detector,
+        counts=counts,
+    )
 
 
 def _checked(answer: httpx.Response) -> httpx.Response:

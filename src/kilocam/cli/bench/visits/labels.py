@@ -10,7 +10,7 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field, ValidationErr
 
 from kilocam.core import ConfigError, validator_message
 from kilocam.core.settings.file import decode_text
-from kilocam.core.types.geometry import Box
+from kilocam.core.types.geometry import Box, Point
 from kilocam.core.types.object_classes import KINDS, UNKNOWN
 
 LABEL_FILE = "labels.json"
@@ -76,6 +76,15 @@ class LabelledVisit(_Labels):
         return self
 
 
+class LabelledLine(_Labels):
+    """A counting line, and how many cross it in all takes."""
+
+    line: tuple[Point, Point]
+    classes: tuple[_Kind, ...] = ()
+    left_to_right: int = Field(ge=0)
+    right_to_left: int = Field(ge=0)
+
+
 class LabelledTake(_Labels):
     """A part of a film that is played once."""
 
@@ -98,12 +107,18 @@ class LabelledFilm(_Labels):
     """Events here are not scored."""
     scenery: tuple[Box, ...] = ()
     """Things that look like visitors. An event with such a box is false."""
+    lines: tuple[LabelledLine, ...] = ()
+    counts_only: bool = False
+    """Its visits have no labels, so only its lines are scored."""
 
     @model_validator(mode="before")
     @classmethod
     def _expand_short_form(cls, given: Any) -> Any:  # `Any`: JSON
         if not isinstance(given, dict):
             return given
+        given = (
+            {"visits": []} | given if given.get("counts_only") and "takes" not in given else given
+        )
         if ("visits" in given) == ("takes" in given):
             raise ValueError("give either visits or takes")
         name = Path(str(given.get("file"))).stem

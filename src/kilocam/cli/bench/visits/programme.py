@@ -142,8 +142,8 @@ def _last_end_s(films: Sequence[CutFilm], starts_s: Sequence[Sequence[float]]) -
     return max(starts[-1] + film.take_lengths_s[-1] for film, starts in pairs)
 
 
-def cut_film(folder: Path, film: LabelledFilm) -> CutFilm:
-    """Read a film and cut it as its labels say.
+def cut_film(folder: Path, film: LabelledFilm, *, needs_empty: bool = True) -> CutFilm:
+    """Read a film and cut it as its labels say; `needs_empty`: its empty scene will be played.
 
     Raises:
         ConfigError: the file cannot be read, or does not fit its labels.
@@ -170,7 +170,7 @@ def cut_film(folder: Path, film: LabelledFilm) -> CutFilm:
         empty=tuple(cut_clip(track, *gop) for gop in pairwise(borders)),
         takes=tuple(cut_clip(track, *pictures) for pictures in ranges),
     )
-    _check_times(cut)
+    _check_times(cut, needs_empty=needs_empty)
     return cut
 
 
@@ -219,7 +219,7 @@ def _shift(samples: Sequence[FileSample], ticks: int) -> list[FileSample]:
     return [replace(each, pts=each.pts + ticks, dts=each.dts + ticks) for each in samples]
 
 
-def _check_times(cut: CutFilm) -> None:
+def _check_times(cut: CutFilm, *, needs_empty: bool) -> None:
     film = cut.labels
     if any(clip.ticks <= 0 for clip in (*cut.empty, *cut.takes)):
         raise ConfigError(f"film {film.name}: its times do not advance; choose another file")
@@ -231,7 +231,7 @@ def _check_times(cut: CutFilm) -> None:
                     f"{length_s:g} s; give its times in seconds"
                 )
             repeated_s = cut.empty[0].ticks / cut.track.clock_rate
-            if film.empty is None and take.pictures is None and visit.first < repeated_s:
+            if needs_empty and not (film.empty or take.pictures) and visit.first < repeated_s:
                 raise ConfigError(
                     f"film {film.name}: its first {repeated_s:g} s are repeated as the empty "
                     "scene, but have a visit; begin the film earlier, or give empty"

@@ -1,8 +1,10 @@
 """The figures of a run, as JSON and as text."""
 
 from collections import Counter
+from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 
+from kilocam.cli.bench.visits.line_counts import LineCount
 from kilocam.cli.bench.visits.scoring import SOON_S, ReceivedEvent, VisitResult, VisitScore
 
 
@@ -18,6 +20,7 @@ class VisitReport:
     seconds: float
     cpu_s: float
     """Of all processes of Kilocam in those seconds."""
+    counts: Sequence[LineCount] = ()
 
     def figures(self) -> dict[str, object]:
         """The totals by name."""
@@ -43,10 +46,20 @@ class VisitReport:
             ),
             "found_with_unknown": found.total() + noticed_count,
             "unknown_outside_visits": len(score.stray_unknown_events),
+            **self._count_figures(),
             "other_events": score.other_events,
             "seconds": round(self.seconds),
             "cpu_s": round(self.cpu_s, 1),
         }
+
+    def _count_figures(self) -> dict[str, object]:
+        exact = [each for each in self.counts if not each.is_uncountable]
+        figures: dict[str, object] = {
+            "crossings": sum(each.labelled for each in exact),
+            "count_error": sum(abs(each.counted - each.labelled) for each in exact),
+            "uncountable_lines": len({(e.film, e.line) for e in self.counts if e.is_uncountable}),
+        }
+        return figures if self.counts else {}
 
     def as_json(self) -> dict[str, object]:
         """The totals, with each visit and each event that is wrong."""
@@ -54,6 +67,7 @@ class VisitReport:
             "visit_list": [asdict(each) for each in self.score.visits],
             "false_list": [asdict(each) for each in self.score.false_events],
             "unknown_list": [asdict(each) for each in self.score.stray_unknown_events],
+            "count_list": [asdict(each) for each in self.counts],
         }
 
     def as_text(self) -> str:
@@ -63,6 +77,7 @@ class VisitReport:
             [
                 *map(_format_visit, score.visits),
                 *map(_format_event, (*score.false_events, *score.stray_unknown_events)),
+                *map(_format_count, self.counts),
                 "",
                 *(f"{name:24}{_format_figure(value)}" for name, value in self.figures().items()),
             ]
@@ -85,6 +100,11 @@ def _format_visit(visit: VisitResult) -> str:
 def _format_event(event: ReceivedEvent) -> str:
     box = ", ".join(f"{each:.2f}" for each in event.box)
     return f"{event.film}: {event.label} without a visit, box {box}"
+
+
+def _format_count(count: LineCount) -> str:
+    counted = f"{'at least ' * count.is_uncountable}{count.counted} of {count.labelled}"
+    return f"{count.film}, line {count.line}, {count.direction}: {counted}"
 
 
 def _format_figure(value: object) -> str:

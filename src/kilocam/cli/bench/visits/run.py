@@ -7,7 +7,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Awaitable, Callable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import AsyncExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -17,6 +17,7 @@ from kilocam.cli.bench.lost_packets import camera_id
 from kilocam.cli.bench.recorder_process import process, wait_until
 from kilocam.cli.bench.visits.event_log import EventLog
 from kilocam.cli.bench.visits.labels import read_film_set
+from kilocam.cli.bench.visits.line_counts import LineCount, count_lines, draw_lines
 from kilocam.cli.bench.visits.programme import CutFilm, Pace, Programme, cut_film
 from kilocam.cli.bench.visits.report import VisitReport
 from kilocam.cli.bench.visits.scoring import PlayedFilm, ReceivedEvent, score_visits
@@ -50,6 +51,7 @@ class FilmRun:
     """The end of the lead."""
     usage: ProcessUsage
     detector: str
+    counts: Sequence[LineCount] = ()
 
     def events(self) -> list[ReceivedEvent]:
         """The last version of each event, with the name of its film."""
@@ -65,6 +67,7 @@ class FilmRun:
             film_count=len(self.played),
             seconds=self.usage.wall_s,
             cpu_s=self.usage.cpu_s,
+            counts=self.counts,
         )
 
 
@@ -126,20 +129,34 @@ async def _run_step(server: BenchServer, step: Callable[[AsyncClient], Awaitable
 async def play_programme(server: BenchServer, programme: Programme, steps: RunSteps) -> FilmRun:
     """Add the cameras of the films to a running Kilocam, and follow its events to their end."""
     log, simulator = EventLog(), Simulator(programme.fleet)
-    async with AsyncClient(server.url, server.token) as client, simulator:
+    async with (
+        AsyncClient(server.url, server.token) as client,
+        simulator,
+        AsyncExitStack() as stack,
+    ):
+        blocking = stack.enter_context(Client(server.url, server.token))
         epochs_s = [camera.timeline.epoch_us / 1e6 for camera in simulator.cameras]
         since_s = min(epochs_s) + programme.lead_s
         cursor = (await client.poll_events(wait=0))["after"]
         for number in range(len(epochs_s)):
             await client.add_camera(id=camera_id(number), url=simulator.url(number))
+        await asyncio.to_thread(draw_lines, blocking, [each.labels for each in programme.films])
         await steps.with_cameras(client)
         cursor = await _follow(client, cursor, log, until_s=since_s)
         meter = UsageMeter([server.pid])
         await _follow(client, cursor, log, until_s=max(epochs_s) + programme.length_s)
         usage = meter.stop()
         await steps.at_end(client)
-    played = programme.played(epochs_s)
-    return FilmRun(played=played, log=log, since_s=since_s, usage=usage, detector=server.detector)
+        played = programme.played(epochs_s)
+        counts = await asyncio.to_thread(list, count_lines(blocking, played))
+    return FilmRun(
+        played=played,
+        log=log,
+        since_s=since_s,
+        usage=usage,
+        detector=server.detector,
+        counts=counts,
+    )
 
 
 async def _follow(client: AsyncClient, cursor: str, log: EventLog, until_s: float) -> str:

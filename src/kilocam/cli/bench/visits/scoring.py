@@ -133,7 +133,9 @@ def score_visits(
     """Score the events that had not ended at `since_s`."""
     played = [visit for film in films for visit in _played_visits(film)]
     required = [visit for visit in played if not visit.labels.optional]
-    ignored = {film.labels.name: film.labels.ignore for film in films}
+    ignored = {
+        film.labels.name: film.labels.ignore for film in films if not film.labels.counts_only
+    }
     recent = [each for each in events if each.film in ignored and each.end_s >= since_s]
     received = [
         each
