@@ -168,6 +168,10 @@ REQUIREMENTS = {
     "models": Requirement(
         probe=_is_cached("footage/index.json"), command="./test with a network connection"
     ),
+    "yolox-nano": Requirement(
+        probe=_is_cached("models/yolox-nano.json"),
+        command="./test where github.com answers, or with KILOCAM_TEST_MODELS",
+    ),
     "yamnet": Requirement(
         probe=_is_cached("models/yamnet.json"),
         command="./test where github.com answers, or with KILOCAM_TEST_MODELS",

@@ -53,11 +53,12 @@ def yolox_network(*, is_rigid: bool = False) -> bytes:
         nodes.append(node("Reshape", [f"head{stride}", f"shape{stride}"], [f"list{stride}"]))
     nodes.append(node("Concat", ["list8", "list16", "list32"], ["all"], axis=2))
     nodes.append(node("Transpose", ["all"], ["out"], perm=[0, 2, 1]))
+    cells = sum((SIZE // stride) ** 2 for stride in (8, 16, 32))
     graph = helper.make_graph(
         nodes,
         "spots",
         [helper.make_tensor_value_info("in", onnx.TensorProto.FLOAT, (1, 3, SIZE, SIZE))],
-        [helper.make_tensor_value_info("out", onnx.TensorProto.FLOAT, (1, 3549, _COLUMNS))],
+        [helper.make_tensor_value_info("out", onnx.TensorProto.FLOAT, (1, cells, _COLUMNS))],
         [numpy_helper.from_array(value, name) for name, value in values.items()],
     )
     model = helper.make_model(graph, opset_imports=[helper.make_opsetid("", 11)], ir_version=7)

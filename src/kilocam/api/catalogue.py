@@ -40,7 +40,7 @@ _AUDITED_VALUES = frozenset({
     "camera", "group", "keep_events", "keep_key_frames", "before_event", "after_event", "network",
     "preset", "plates", "routes", "title", "timezone", "reviewed", "seen", "max_bytes", "site",
     "event_id", "right_class", "dismissed",
-    "accept_notice", "viewers_see_names", "outputs_get_names", "box_id", "state",
+    "accept_notice", "viewers_see_names", "outputs_get_names", "box_id", "state", "file_name",
 })  # fmt: skip
 """Fields whose values the audit log shows. Others may be secret, so it only names them."""
 _AUDITED_AT_REGIONS = frozenset({"query", "question"})

@@ -1670,6 +1670,18 @@ class ClientOperations:
     def remove_model(self, *, name: str) -> None:
         """Remove a model from all machines, or stop adding it."""
 
+    @operation("POST", "/v1/detectors")
+    def add_detector(
+        self,
+        *,
+        file_name: str = ...,
+        name: str = ...,
+        family: Literal["yolox", "yolo", "detr", "rt-detr", "d-fine", "rf-detr"] | None = ...,
+        classes: str = ...,
+        body: bytes,
+    ) -> schemas.CatalogueModelOut:
+        """Upload an ONNX file of a detector, of up to 500 MB; it is tried and installed."""
+
     @operation("GET", "/v1/models")
     def list_models(self) -> schemas.ModelList:
         """List the models, and the canary with its results."""

@@ -2112,6 +2112,7 @@ class CatalogueModelOut(TypedDict):
     licence: str
     download_bytes: int
     installed_bytes: int
+    is_own: NotRequired[bool]
     state: Literal["available", "installing", "installed", "failed"]
     machines: list[MachineModelOut]
 

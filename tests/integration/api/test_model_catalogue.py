@@ -11,6 +11,7 @@ import pytest
 from testlib.large_models import link_model
 from testlib.nats import Server
 from tests.fakes.file_server import FileServer
+from tests.fakes.onnx_detectors import yolo_network
 from tests.fakes.whole_api import PASSWORD, ok
 from tests.fakes.worker_restart import ASYNC, wait_for_end
 from tests.integration.api.test_several_servers import until
@@ -176,8 +177,10 @@ async def test_orders_reach_other_machines_and_each_reports_its_own_state(
             return await stack.enter_async_context(manager)
 
         async def wait_for_states(**expected: str) -> None:
+            at = [*CATALOGUE].index(STRONG_MODEL)
+
             async def is_so() -> bool:
-                return expected == {e.machine: e.models[1].state for e in await a.machines()}
+                return expected == {e.machine: e.models[at].state for e in await a.machines()}
 
             await until(is_so)
 
@@ -201,3 +204,19 @@ async def test_model_of_the_settings_is_fetched_in_the_background(api, mirror):
     async with ModelManager("here", api.stores.fleet.documents) as manager:
         manager.require(VISION_MODEL)
         await until(is_requested)
+
+
+async def test_own_detector_is_uploaded_by_the_first_administrator_and_removed(api):
+    owner, path = api.owner(), "/v1/detectors?file_name=Yard.onnx"
+    assert (await api.admin().post(path, content=yolo_network())).status_code == 403
+    huge = await owner.post(path, content=b"", headers={"content-length": str(10**9)})
+    assert huge.status_code == 413
+    wrong = await owner.post(f"{path}&name=A.b", content=yolo_network())
+    assert (wrong.status_code, "'Yard.onnx'" in wrong.json()["detail"]) == (422, True)
+    added = ok(await owner.post(path, content=yolo_network()))
+    assert (added["name"], added["state"], added["is_own"]) == ("yard", "installed", True)
+    assert ok(await owner.get(LIST))["items"][-1] == added
+    assert 'name="yard"' in (await api.audit("add_detector"))[0]["detail"]
+    assert (await owner.put(f"{LIST}/yard")).status_code == 409
+    ok(await owner.delete(f"{LIST}/yard"))
+    assert not is_installed("yard", models_directory())

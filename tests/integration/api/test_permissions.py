@@ -35,7 +35,7 @@ TABLE = [
     ({"site"}, None, "report_site tell_events tell_tagged_events tell_hours bring_footage"),
     (set(), None, "list_api_servers drain_api_server resume_api_server"),
     (set(), None, "list_machines drain_machine resume_machine remove_machine"),
-    (set(), None, "add_model remove_model"),
+    (set(), None, "add_model add_detector remove_model"),
     ({"admin"}, None, "list_model_catalogue"),
     ({"admin"}, None, "set_https"),
     ({"admin"}, None, "preview_event_erasure preview_footage_erasure erase_event erase_footage"),

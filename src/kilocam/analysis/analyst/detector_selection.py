@@ -9,7 +9,7 @@ import asyncio
 import json
 import logging
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from kilocam.analysis import (
@@ -46,7 +46,7 @@ from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.analysis.errors import WorkerStartError
 from kilocam.analysis.imports.types import ImportOutcome, ImportTask
 from kilocam.analysis.interfaces import TaskWorkers
-from kilocam.analysis.models.manifest import YOLOX_MODEL
+from kilocam.analysis.models.manifest import ONNX_RUNTIMES, YOLOX_MODEL, YOLOX_RUNTIME
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.analysis.workers.worker_pool import WorkerPool
 from kilocam.core import Clock
@@ -63,6 +63,8 @@ _RETRY_US = 300_000_000
 """A default detector whose worker crashed or timed out is tried again after this time."""
 _COMPARISON_OPTIONS = PoolOptions(workers=1, start_s=180.0)
 """Long timeout, because a busy machine starts slowly and three failures end a trial."""
+_LARGE_TASK_S, _LARGE_RSS_BYTES = 300.0, 3 * 1024**3
+"""A large detector may take seconds for each run, and a window may need dozens of runs."""
 
 
 class DetectorSelection:
@@ -317,6 +319,7 @@ class DetectorSelection:
     async def _start_pool(self, manifest: ModelManifest, options: PoolOptions) -> AnalysisPool:
         command = self._look_command(manifest.reference)
         pool = AnalysisPool(with_accelerator(command, self._settings.accelerator), options)
+        _widen_limits(pool, manifest)
         self._pools = [(await pool.__aenter__(), self._look_command)]
         self._active = manifest
         return pool
@@ -324,6 +327,7 @@ class DetectorSelection:
     def _use(self, manifest: ModelManifest) -> None:
         self._active = manifest
         for pool, command in self._pools:
+            _widen_limits(pool, manifest)
             accelerator = self._settings.accelerator
             pool.change_command(with_accelerator(command(manifest.reference), accelerator))
 
@@ -383,6 +387,16 @@ class DetectorSelection:
             return load_manifest(self._settings.likeness, self._directory)
         except ModelError:
             return None  # the embedding service reports it
+
+
+def _widen_limits(pool: _DetectingPool, manifest: ModelManifest) -> None:
+    """Keep the workers of a large detector from being taken for hung or leaking ones."""
+    if manifest.runtime in (YOLOX_RUNTIME, *ONNX_RUNTIMES) and manifest.name != YOLOX_MODEL:
+        pool.options = replace(
+            pool.options,
+            task_s=max(pool.options.task_s, _LARGE_TASK_S),
+            max_rss_bytes=max(pool.options.max_rss_bytes, _LARGE_RSS_BYTES),
+        )
 
 
 _Workers = TaskWorkers[AnalysisTask, AnalysisOutcome]

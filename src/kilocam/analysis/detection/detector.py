@@ -48,12 +48,11 @@ class SsdliteDetector:
     def __init__(self, model: Model, accelerator: Accelerator = "cpu") -> None:
         self.reference = model.manifest.reference
         _, self.height, self.width, _ = model.manifest.input
-        classes = {c: k for c, k in sorted(model.manifest.classes.items()) if k in DETECTOR_LABELS}
-        faster = _faster_network(model, list(classes), accelerator)
+        columns, self._labels = reported_classes(model.manifest)
+        faster = _faster_network(model, columns, accelerator)
         self._network = faster or OnnxSession(model, accelerator=accelerator)
-        self._columns = np.arange(len(classes)) if faster else np.array(list(classes))
-        self._selection = slice(len(classes)) if faster else self._columns  # a slice copies nothing
-        self._labels = tuple(classes.values())
+        self._columns = np.arange(len(columns)) if faster else np.array(columns)
+        self._selection = slice(len(columns)) if faster else self._columns  # a slice copies nothing
         self._check(model.manifest)
 
     def detect(self, pixels: Pixels, aspect: float, at_us: int) -> list[Detection]:
@@ -79,10 +78,7 @@ class SsdliteDetector:
             if scores.ndim != 3 or boxes.shape != (*scores.shape[:2], 4):
                 raise ValueError(f"boxes {boxes.shape} and scores {scores.shape} do not fit")
         except Exception as error:  # ONNX Runtime's errors have no narrower common type
-            raise ModelError(
-                f"model {manifest.reference}: its network does not fit its manifest "
-                f"({format_error(error)}); correct the manifest or replace the network"
-            ) from error
+            raise mismatch_error(manifest, error) from error
         columns = range(scores.shape[2])
         for column in self._columns.tolist():
             if column not in columns:
@@ -91,6 +87,20 @@ class SsdliteDetector:
                     f"column {column}, but the network has columns 0 to "
                     f"{len(columns) - 1}; correct it"
                 )
+
+
+def reported_classes(manifest: ModelManifest) -> tuple[list[int], tuple[str, ...]]:
+    """The columns and the labels of a model's classes that Kilocam reports."""
+    columns = sorted(c for c, label in manifest.classes.items() if label in DETECTOR_LABELS)
+    return columns, tuple(manifest.classes[column] for column in columns)
+
+
+def mismatch_error(manifest: ModelManifest, cause: Exception) -> ModelError:
+    """The error of a network that fails on a black picture."""
+    return ModelError(
+        f"model {manifest.reference}: its network does not fit its manifest "
+        f"({format_error(cause)}); correct the manifest or replace the network"
+    )
 
 
 def _faster_network(
@@ -112,12 +122,18 @@ def _faster_network(
 
 
 def select_detections(
-    boxes: Floats, scores: Floats, labels: Sequence[str], aspect: float, at_us: int
+    boxes: Floats,
+    scores: Floats,
+    labels: Sequence[str],
+    aspect: float,
+    at_us: int,
+    *,
+    limit: int = MAX_BOXES,
 ) -> list[Detection]:
-    """Convert raw boxes (ymin, xmin, ymax, xmax) and scores to detections, best first."""
+    """Convert the best `limit` raw boxes (ymin, xmin, ymax, xmax) to detections, best first."""
     # Searching one dimension is several times faster than searching two.
     rows, columns = np.unravel_index(np.flatnonzero(scores >= MIN_SCORE), scores.shape)
-    order = np.argsort(-scores[rows, columns], kind="stable")[:MAX_BOXES]
+    order = np.argsort(-scores[rows, columns], kind="stable")[:limit]
     rows, columns = rows[order], columns[order]
     candidates = boxes[rows].clip(0, 1).tolist(), scores[rows, columns].tolist(), columns.tolist()
     selected: list[Detection] = []

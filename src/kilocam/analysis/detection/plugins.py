@@ -14,7 +14,13 @@ import numpy as np
 
 from kilocam.analysis.detection.detector import MIN_SCORE, Pixels, SsdliteDetector
 from kilocam.analysis.errors import ModelError, format_error
-from kilocam.analysis.models.manifest import BUILT_IN_RUNTIME, YOLOX_RUNTIME, Model, ModelManifest
+from kilocam.analysis.models.manifest import (
+    BUILT_IN_RUNTIME,
+    ONNX_RUNTIMES,
+    YOLOX_RUNTIME,
+    Model,
+    ModelManifest,
+)
 from kilocam.analysis.pictures import Picture
 from kilocam.core import Detection
 from kilocam.core.types.accelerators import Accelerator
@@ -93,7 +99,7 @@ def check_detector(manifest: ModelManifest) -> None:
         )
     if manifest.runtime == BUILT_IN_RUNTIME:
         _check_input(manifest, 3, "[1, height, width, 3]")
-    elif manifest.runtime == YOLOX_RUNTIME:
+    elif manifest.runtime in (YOLOX_RUNTIME, *ONNX_RUNTIMES):
         _check_input(manifest, 1, "[1, 3, height, width]")
     else:
         _plugin(manifest)
@@ -110,7 +116,7 @@ def _check_input(manifest: ModelManifest, colour_axis: int, wanted: str) -> None
 def make_detector(model: Model, accelerator: Accelerator = "cpu") -> Detector:
     """Create a detector and run it on a black picture, because the first run takes longest.
 
-    The accelerator is that of SSDLite and YOLOX; a plug-in chooses its own device.
+    The accelerator is that of the built-in runtimes; a plug-in chooses its own device.
 
     Raises:
         ModelError: the detector cannot be created or does not run.
@@ -123,6 +129,10 @@ def make_detector(model: Model, accelerator: Accelerator = "cpu") -> Detector:
         from kilocam.analysis.detection.yolox.detector import YoloxDetector
 
         return YoloxDetector(model, accelerator)
+    if model.manifest.runtime in ONNX_RUNTIMES:
+        from kilocam.analysis.detection.onnx_detector import OnnxDetector
+
+        return OnnxDetector(model, accelerator)
     try:
         factory: DetectorFactory = _plugin(model.manifest).load()
         return _CheckedDetector(factory(model), model.manifest.reference)
@@ -138,7 +148,9 @@ def make_detector(model: Model, accelerator: Accelerator = "cpu") -> Detector:
 def _plugin(manifest: ModelManifest) -> EntryPoint:
     found = entry_points(group=ENTRY_POINT_GROUP)
     if manifest.runtime not in found.names:
-        available = ", ".join(sorted({BUILT_IN_RUNTIME, YOLOX_RUNTIME, *found.names}))
+        available = ", ".join(
+            sorted({BUILT_IN_RUNTIME, YOLOX_RUNTIME, *ONNX_RUNTIMES, *found.names})
+        )
         raise ModelError(
             f"model {manifest.reference}: its runtime {manifest.runtime!r} is not installed "
             f"(available: {available}); install its plug-in"

@@ -8,6 +8,7 @@ through the database (`model_orders.py`).
 import asyncio
 import logging
 import sys
+import tempfile
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
@@ -18,10 +19,15 @@ from typing import Self
 from pydantic import TypeAdapter, ValidationError
 
 from kilocam.analysis import model_catalogue
+from kilocam.analysis.errors import SetupError
 from kilocam.analysis.machine_models.model_orders import ModelOrder, ModelOrders
 from kilocam.analysis.model_catalogue.entries import CATALOGUE
-from kilocam.analysis.model_catalogue.installer import ModelInstaller
-from kilocam.analysis.model_catalogue.status import catalogue_status, is_writable
+from kilocam.analysis.model_catalogue.installer import (
+    ModelInstaller,
+    add_detector,
+    check_detector_size,
+)
+from kilocam.analysis.model_catalogue.status import catalogue_status, folder_entries, is_writable
 from kilocam.analysis.models.install_state import InstallFiles
 from kilocam.analysis.models.manifest import is_installed, models_directory
 from kilocam.core import KilocamError, now_us
@@ -29,8 +35,14 @@ from kilocam.core.background import cancel_tasks
 from kilocam.core.bus import Bus, PeerGroup
 from kilocam.core.child_process import start_process
 from kilocam.core.failures import task_failure
-from kilocam.events.kinds.model_states import CatalogueStatus, MachineModels
+from kilocam.events.kinds.model_states import (
+    MAX_DETECTOR_BYTES,
+    CatalogueStatus,
+    MachineModels,
+    OwnDetector,
+)
 from kilocam.fleet import DocumentStore
+from kilocam.fleet.access import Problem
 
 _EVERY_S = 1.0
 _CHECK_S = 5.0
@@ -107,6 +119,27 @@ class ModelManager:
         if self._group is not None:
             await self._group.ask("add", name.encode())
 
+    async def add_own(self, told: OwnDetector, size_bytes: int, body: AsyncIterator[bytes]) -> str:
+        """Add an uploaded detector to this machine; returns its name.
+
+        Raises:
+            Problem: the file is refused.
+        """
+        try:
+            await asyncio.to_thread(check_detector_size, size_bytes, self._directory)
+            with tempfile.TemporaryFile(dir=self._directory) as file:
+                async for chunk in body:
+                    await asyncio.to_thread(file.write, chunk)
+                file.seek(0)
+                return (await asyncio.to_thread(add_detector, file, told, self._directory)).name
+        except SetupError as error:
+            kind = (413, "too-large") if size_bytes > MAX_DETECTOR_BYTES else (422, "invalid")
+            raise Problem(*kind, str(error)) from None
+        except OSError as error:
+            raise Problem(
+                507, "storage", f"the file cannot be stored: {error}; make room"
+            ) from None
+
     def keep_orders(self, *, is_shared: bool) -> None:
         """Begin to follow the stored orders. A single machine writes them instead.
 
@@ -139,7 +172,7 @@ class ModelManager:
         names = {
             each.name
             for each in (await self._own_models()).models
-            if each.state == "installed" and not CATALOGUE[each.name].is_retired
+            if each.state == "installed" and not (each.is_own or CATALOGUE[each.name].is_retired)
         }
         if names != self._written:
             await self._orders.want_exactly(names)
@@ -177,8 +210,9 @@ class ModelManager:
     async def _remove_here(self, name: str) -> None:
         if name in self._installs:
             await cancel_tasks([self._installs.pop(name)])
-        if await asyncio.to_thread(is_writable, self._directory):
-            await asyncio.to_thread(ModelInstaller(CATALOGUE[name], self._directory).remove)
+        entries = await asyncio.to_thread(folder_entries, self._directory)
+        if await asyncio.to_thread(is_writable, self._directory) and name in entries:
+            await asyncio.to_thread(ModelInstaller(entries[name], self._directory).remove)
 
     async def _install(self, name: str) -> None:
         command = [sys.executable, "-P", "-m", model_catalogue.__name__, name, str(self._directory)]

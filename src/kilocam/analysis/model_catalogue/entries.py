@@ -14,12 +14,15 @@ from kilocam.events.kinds.model_states import (
     DESCRIPTION_MODEL,
     LANGUAGE_MODEL,
     LARGE_VISION_MODEL,
+    LARGE_YOLOX_MODEL,
     VISION_MODEL,
 )
 
 HUGGING_FACE = "https://huggingface.co"
 NPM, PYPI = "npm", "PyPI"
 """In place of a server in the address of a package, which comes from the user's own registry."""
+OWN_SOURCE = "your file "
+"""The manifest's source of a detector that a user has added begins with this."""
 _SMALL_BYTES = 50_000_000
 
 
@@ -146,6 +149,8 @@ _SMOLLM = (
     "31b70e2e869a7173562077fd711b654946d38674"
 )
 _DLIB = "https://github.com/davisking/dlib-models/raw"
+_YOLOX = "https://github.com/Megvii-BaseDetection/YOLOX/releases/download/0.1.1rc0"
+"""The makers publish no hashes. Several unrelated projects pin ours for these addresses."""
 _ENTRIES = (
     CatalogueEntry(
         name=manifest.YOLOX_MODEL,
@@ -155,8 +160,7 @@ _ENTRIES = (
         source="GitHub Megvii-BaseDetection/YOLOX, release 0.1.1rc0",
         files=(
             RemoteFile(
-                url="https://github.com/Megvii-BaseDetection/YOLOX/releases/download/0.1.1rc0/"
-                "yolox_nano.onnx",
+                url=f"{_YOLOX}/yolox_nano.onnx",
                 sha256="c789161ed43c8269fcd4e67c67eeeb4e80c622da2eb296a20bc6007bd18a0b7d",
                 size_bytes=3_659_407,
             ),
@@ -166,6 +170,23 @@ _ENTRIES = (
         trial="try_detector",
         is_default=True,
         accepts_other_exports=True,
+    ),
+    CatalogueEntry(
+        name=LARGE_YOLOX_MODEL,
+        version="0.1.1rc0",
+        purpose="A larger detector than yolox-nano, for a machine with CPU time to spare.",
+        licence="Apache-2.0",
+        source="GitHub Megvii-BaseDetection/YOLOX, release 0.1.1rc0",
+        files=(
+            RemoteFile(
+                url=f"{_YOLOX}/yolox_s.onnx",
+                sha256="c5c2d13e59ae883e6af3b45daea64af4833a4951c92d116ec270d9ddbe998063",
+                size_bytes=35_858_002,
+            ),
+        ),
+        installed_bytes=35_858_002,
+        converter="copies.copy_large_yolox",
+        trial="try_detector",
     ),
     CatalogueEntry(
         name=manifest.STRONG_MODEL,
@@ -415,3 +436,18 @@ _ENTRIES = (
     ),
 )
 CATALOGUE: Mapping[str, CatalogueEntry] = {entry.name: entry for entry in _ENTRIES}
+
+
+def own_entry(name: str, added: manifest.ModelManifest | None = None) -> CatalogueEntry:
+    """An entry for a detector from the user's own file, which has the manifest `added` by now."""
+    return CatalogueEntry(
+        name=name,
+        version=added.version if added else "",
+        purpose="Your own detector.",
+        licence=added.licence if added else "",
+        source=added.source if added else "",
+        files=(),
+        installed_bytes=0,
+        converter="",
+        trial="try_detector",
+    )

@@ -7,6 +7,7 @@ are moved into place, the manifest last. So other processes see a whole model th
 import fcntl
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -16,13 +17,14 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import astuple, replace
 from pathlib import Path
+from typing import IO
 
 from kilocam.analysis.errors import ModelError, SetupError
 from kilocam.analysis.model_catalogue import preparation
 from kilocam.analysis.model_catalogue.built_in import note_removal, undo_removal
 from kilocam.analysis.model_catalogue.download.download_retries import DownloadRetries
 from kilocam.analysis.model_catalogue.download.http_download import PATIENCE_S
-from kilocam.analysis.model_catalogue.entries import CatalogueEntry
+from kilocam.analysis.model_catalogue.entries import CATALOGUE, CatalogueEntry, own_entry
 from kilocam.analysis.model_catalogue.progress import SetupProgress, ShowProgress
 from kilocam.analysis.model_catalogue.sources import (
     check_space,
@@ -32,15 +34,18 @@ from kilocam.analysis.model_catalogue.sources import (
 )
 from kilocam.analysis.models.install_state import InstallFiles
 from kilocam.analysis.models.manifest import (
+    FORMER_SOUND_MODEL,
     SOUND_MODEL,
     ModelManifest,
     is_installed,
+    list_manifests,
     load_manifest,
     load_model,
 )
 from kilocam.core.files import sync_directory, write_atomic
 from kilocam.core.machine.process_progress import ProgressDeadline
-from kilocam.events.kinds.model_states import INTERRUPTED
+from kilocam.core.units import format_size
+from kilocam.events.kinds.model_states import INTERRUPTED, MAX_DETECTOR_BYTES, OwnDetector
 
 MAX_PREPARATION_S = 180.0
 """Without progress of a conversion or a trial, which get only the CPU time that others leave."""
@@ -106,6 +111,27 @@ class ModelInstaller:
         except OSError as error:
             raise self._failure(_describe(error)) from None
         return True
+
+    def add_own(self, file: IO[bytes], told: OwnDetector) -> ModelManifest:
+        """The work of `add_detector`. No problem is recorded, because nobody can try it again."""
+        with self._lock() as lock:
+            # Replacing a model would stop the workers that use it.
+            others = (e for e in list_manifests(self._directory) if isinstance(e, ModelManifest))
+            if is_installed(self._name, self._directory) or any(
+                self._name in (each.name, each.file.partition("/")[0]) for each in others
+            ):
+                raise SetupError(f"the model {self._name} exists; choose another name")
+            try:
+                (self._staging / self._name).mkdir(parents=True, exist_ok=True)
+                with (self._staging / self._name / preparation.OWN_FILE).open("wb") as copy:
+                    shutil.copyfileobj(file, copy)
+                facts = told.file_name, told.family, told.classes
+                self._prepare("trying", ["own", self._name, self._staging, *facts], lock)
+                manifest = load_manifest(self._name, self._staging)
+                self._move_into_place(manifest)
+            finally:
+                self._delete_work()
+        return manifest
 
     def remove(self) -> bool:
         """Stop an installation, delete the model and its downloads; returns whether it was there.
@@ -297,6 +323,39 @@ class ModelInstaller:
         return SetupError(f"{self._name} could not be installed: {reason}")
 
 
+def add_detector(
+    file: IO[bytes], told: OwnDetector, directory: Path, show: ShowProgress = lambda _: None
+) -> ModelManifest:
+    """Recognise a user's ONNX file in a process of its own, try it and install it.
+
+    Raises:
+        SetupError: one line with the cause and the remedy.
+    """
+    name = told.name or re.sub(r"[^a-z0-9_]+", "-", Path(told.file_name).stem.lower()).strip("-_")
+    try:
+        _check_name(name)
+        check_detector_size(os.fstat(file.fileno()).st_size, directory)
+        return ModelInstaller(own_entry(name), directory, show).add_own(file, told)
+    except (SetupError, OSError) as error:
+        raise SetupError(f"{told.file_name!r} could not be added: {_describe(error)}") from None
+
+
+def check_detector_size(size_bytes: int, directory: Path) -> None:
+    """Raise `SetupError` if a user's file is too large, or the folder has no room for it."""
+    if size_bytes > MAX_DETECTOR_BYTES:
+        most = format_size(MAX_DETECTOR_BYTES)
+        raise SetupError(f"the file has more than {most}; export a smaller model")
+    directory.mkdir(parents=True, exist_ok=True)
+    check_space(directory, size_bytes)
+
+
+def _check_name(name: str) -> None:
+    if name in (*CATALOGUE, FORMER_SOUND_MODEL):
+        raise SetupError(f"{name} is a model of the catalogue; choose another name")
+    if not re.fullmatch(r"[a-z0-9][a-z0-9_-]{0,59}", name):
+        raise SetupError(f"the name {name!r} is not valid; use up to 60 of a-z, 0-9, - and _")
+
+
 def _try_lock(descriptor: int) -> bool:
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -314,6 +373,10 @@ def _output_if_ended(child: subprocess.Popen[str]) -> str | None:
 
 def _preparation_failure(step: str, status: int, output: str) -> str:
     reason = " ".join(output.split())
+    if status == preparation.REFUSED:
+        return reason
+    if status == -signal.SIGXCPU:
+        return f"it does not finish in {preparation.MAX_OWN_CPU_S} s; export a smaller model"
     if status == -signal.SIGKILL or reason == preparation.NO_MEMORY:
         return f"{preparation.NO_MEMORY}; free some memory and add it again"
     if not reason:  # native libraries abort when they get no memory

@@ -2,20 +2,46 @@
 
 import json
 import os
+from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
 from kilocam.analysis.errors import ModelError
-from kilocam.analysis.model_catalogue.entries import CATALOGUE, CatalogueEntry
+from kilocam.analysis.model_catalogue.entries import (
+    CATALOGUE,
+    OWN_SOURCE,
+    CatalogueEntry,
+    own_entry,
+)
 from kilocam.analysis.model_catalogue.progress import SetupProgress
 from kilocam.analysis.models.install_state import InstallFiles, install_problem
-from kilocam.analysis.models.manifest import is_installed, load_manifest, repair_hint
+from kilocam.analysis.models.manifest import (
+    ModelManifest,
+    is_installed,
+    list_manifests,
+    load_manifest,
+    repair_hint,
+)
 from kilocam.events.kinds.model_states import CatalogueStatus, InstallState
 
 
 def catalogue_status(directory: Path) -> list[CatalogueStatus]:
     """The state of every entry. It reads no weights, so it does not notice changed ones."""
-    statuses = (entry_status(entry, directory) for entry in CATALOGUE.values())
-    return [e for e in statuses if e.state != "available" or not CATALOGUE[e.name].is_retired]
+    entries = folder_entries(directory)
+    statuses = (entry_status(entry, directory) for entry in entries.values())
+    return [e for e in statuses if e.state != "available" or not entries[e.name].is_retired]
+
+
+def folder_entries(directory: Path) -> dict[str, CatalogueEntry]:
+    """The catalogue, followed by the user's own detectors in a folder."""
+    entries = dict(CATALOGUE)
+    for each in list_manifests(directory):
+        if isinstance(each, ModelManifest) and each.source.startswith(OWN_SOURCE):
+            size = 0
+            with suppress(OSError):  # its status says that it is missing
+                size = (directory / each.file).stat().st_size
+            entries.setdefault(each.name, replace(own_entry(each.name, each), installed_bytes=size))
+    return entries
 
 
 def entry_status(entry: CatalogueEntry, directory: Path) -> CatalogueStatus:
@@ -47,6 +73,7 @@ def entry_status(entry: CatalogueEntry, directory: Path) -> CatalogueStatus:
         step=progress.step,
         done_bytes=progress.done_bytes,
         problem=problem,
+        is_own=not entry.files,
     )
 
 

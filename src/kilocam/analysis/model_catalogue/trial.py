@@ -38,8 +38,10 @@ _MIN_LEAD = 0.05
 
 
 def try_detector(model: Model) -> None:
-    """The detector finds the man."""
-    _expect_man(make_detector(model))
+    """The detector finds the man. One without the class `person` only has to run."""
+    detector = make_detector(model)
+    if "person" in model.manifest.classes.values():
+        _expect_man(detector)
 
 
 def try_strong_detector(model: Model) -> None:

@@ -18,8 +18,10 @@ from kilocam.analysis.models.json_fields import parse_fields
 from kilocam.events.kinds.faces import FACE_MODEL
 from kilocam.events.kinds.model_states import (
     DESCRIPTION_MODEL,
+    DETECTOR_FAMILIES,
     LANGUAGE_MODEL,
     LARGE_VISION_MODEL,
+    LARGE_YOLOX_MODEL,
     VISION_MODEL,
 )
 
@@ -49,6 +51,8 @@ LANGUAGE_RUNTIME = "language"
 SPEECH_RUNTIME = "faster-whisper"
 YOLOX_RUNTIME = "yolox"
 DETR_RUNTIME = "detr"
+ONNX_RUNTIMES = {f"onnx-{each}": each for each in DETECTOR_FAMILIES if each != "yolox"}
+"""The family of each runtime of `onnx_detector.py`. Plug-ins may have the plain names."""
 BUILT_IN_RUNTIME = "ssdlite"
 """Runtime of detectors whose network has the outputs of `tfjs_to_onnx.py`."""
 EMBEDDING_RUNTIME = "embedding"
@@ -56,7 +60,7 @@ EMBEDDING_RUNTIME = "embedding"
 REQUIRED_MODELS = frozenset({DETECTOR_MODEL, FLOAT_DETECTOR_MODEL, OCR_MODEL, EMBEDDING_MODEL})
 OPTIONAL_MODELS = frozenset({
     YOLOX_MODEL, STRONG_MODEL, DESCRIPTION_MODEL, VISION_MODEL, LANGUAGE_MODEL, SOUND_MODEL,
-    LARGE_VISION_MODEL, FACE_MODEL, *SPEECH_MODELS,
+    LARGE_VISION_MODEL, FACE_MODEL, LARGE_YOLOX_MODEL, *SPEECH_MODELS,
 })  # fmt: skip
 """Both together are the catalogue; all other models are the user's own."""
 _T = TypeVar("_T")

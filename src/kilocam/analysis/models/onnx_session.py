@@ -44,6 +44,12 @@ class OnnxSession:
             each.name: each.type for each in self._session.get_inputs()
         }
         """Type names of ONNX Runtime, in the order of the network's inputs."""
+        self.outputs: Sequence[str] = [each.name for each in self._session.get_outputs()]
+
+    @property
+    def takes_any_size(self) -> bool:
+        """Whether the last two sizes of the first input can vary."""
+        return not any(isinstance(size, int) for size in self._session.get_inputs()[0].shape[-2:])
 
     def run(self, value: NDArray[np.generic], *outputs: str) -> Sequence[NDArray[np.float32]]:
         """Run a network with one input; see `run_inputs`."""

@@ -7,22 +7,22 @@ from pathlib import Path
 import click
 
 from kilocam.analysis.model_catalogue.entries import CATALOGUE
-from kilocam.analysis.model_catalogue.installer import ModelInstaller
-from kilocam.analysis.model_catalogue.status import catalogue_status, entry_status
+from kilocam.analysis.model_catalogue.installer import ModelInstaller, add_detector
+from kilocam.analysis.model_catalogue.status import catalogue_status, entry_status, folder_entries
 from kilocam.analysis.models.manifest import SPEECH_MODELS, cache_directory
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.cli.options import json_option
 from kilocam.cli.progress_line import ProgressLine
+from kilocam.core.types.object_classes import DETECTOR_LABELS
 from kilocam.core.units import format_size
-from kilocam.events.kinds.model_states import CatalogueStatus
+from kilocam.events.kinds.model_states import (
+    DETECTOR_FAMILIES,
+    LARGE_YOLOX_MODEL,
+    CatalogueStatus,
+    OwnDetector,
+)
 
 _FORMER_NAMES = {each.replaces: each.name for each in CATALOGUE.values() if each.replaces}
-_name = click.argument(
-    "name",
-    type=click.Choice([*CATALOGUE, *_FORMER_NAMES], case_sensitive=False),
-    metavar="NAME",
-    callback=lambda _context, _parameter, name: _FORMER_NAMES.get(name, name),
-)
 _cache = click.option(
     "--cache",
     type=click.Path(file_okay=False, path_type=Path),
@@ -47,14 +47,20 @@ def list_models(*, cache: Path | None, as_json: bool) -> None:
         return
     click.echo(f"{'NAME':<27}{'STATE':<12}{'DOWNLOAD':>9}{'ON DISK':>10}  {'LICENCE':<12}PURPOSE")
     for each in statuses:
-        sizes = f"{format_size(each.download_bytes):>9}{format_size(each.installed_bytes):>10}"
-        click.echo(f"{each.name:<27}{each.state:<12}{sizes}  {each.licence:<12}{each.purpose}")
+        download = "-" if each.is_own else format_size(each.download_bytes)
+        sizes = f"{download:>9}{format_size(each.installed_bytes):>10}"
+        click.echo(f"{each.name:<27}{each.state:<12}{sizes}  {each.licence:<11} {each.purpose}")
     for problem in filter(None, (each.problem for each in statuses)):
         click.echo(problem)
 
 
 @models.command(epilog="\b\nExample:\n  kilocam models add siglip2-base")
-@_name
+@click.argument(
+    "name",
+    type=click.Choice([*CATALOGUE, *_FORMER_NAMES], case_sensitive=False),
+    metavar="NAME",
+    callback=lambda _context, _parameter, name: _FORMER_NAMES.get(name, name),
+)
 @click.option(
     "--from",
     "source",
@@ -77,16 +83,56 @@ def add(*, name: str, source: Path | None, cache: Path | None, as_json: bool) ->
         line += "; it is another export than the makers' file, and has passed the trial"
     if name in SPEECH_MODELS and (best := SpeechModelChoice(directory).name) != name:
         line += f'; to use it, remove {best} or set analysis.speech_model = "{name}"'
+    if name == LARGE_YOLOX_MODEL:
+        line += f'; to use it, set analysis.detector = "{name}" and restart Kilocam'
+    click.echo(json.dumps(_as_json(status), indent=2) if as_json else line)
+
+
+@models.command("add-detector", epilog="\b\nExample:\n  kilocam models add-detector yolo11m.onnx")
+@click.argument("file", type=click.Path(path_type=Path))
+@click.option("--name", default="", help="Its name in the settings; default: that of the file.")
+@click.option(
+    "--family",
+    type=click.Choice(DETECTOR_FAMILIES, case_sensitive=False),
+    help="Only if it is not recognised; `yolo` is YOLOv8 to 11.",
+)
+@click.option(
+    "--classes",
+    default="",
+    help="All of them between commas, from number 0 on; default: those of the file or of COCO.",
+)
+@_cache
+@json_option
+def add_own_detector(
+    *, file: Path, name: str, family: str | None, classes: str, cache: Path | None, as_json: bool
+) -> None:
+    """Add an ONNX file of a detector, and try it on a known picture."""
+    if not file.is_file():  # a device or a pipe has no size to check
+        raise click.BadParameter(f"{file} is not a file; name an ONNX file", param_hint="FILE")
+    told = OwnDetector(file_name=file.name, name=name, family=family or "", classes=classes)
+    directory = _directory(cache)
+    with ProgressLine() as progress, file.open("rb") as content:
+        added = add_detector(content, told, directory, progress.show)
+    status = entry_status(folder_entries(directory)[added.name], directory)
+    line = (
+        f"{added.name}: installed in {directory}, as {added.runtime.removeprefix('onnx-')} with "
+        f"{added.input[3]} x {added.input[2]} pixels\n"
+        f"It finds: {', '.join(e for e in DETECTOR_LABELS if e in added.classes.values())}\n"
+        f'To use it, set analysis.detector = "{added.name}" and restart Kilocam.'
+    )
     click.echo(json.dumps(_as_json(status), indent=2) if as_json else line)
 
 
 @models.command(epilog="\b\nExample:\n  kilocam models remove detr-resnet-50")
-@_name
+@click.argument("name")
 @_cache
 @json_option
 def remove(*, name: str, cache: Path | None, as_json: bool) -> None:
     """Delete a model, or stop its installation and delete what was downloaded."""
-    entry, directory = CATALOGUE[name], _directory(cache)
+    directory = _directory(cache)
+    entries, name = folder_entries(directory), _FORMER_NAMES.get(name.lower(), name.lower())
+    if (entry := entries.get(name)) is None:
+        raise click.BadParameter(f"{name!r} is not one of {', '.join(entries)}", param_hint="NAME")
     with ProgressLine() as progress:
         was_there = ModelInstaller(entry, directory, progress.show).remove()
     line = f"{name}: {'removed from' if was_there else 'not in'} {directory}"
@@ -99,4 +145,5 @@ def _directory(cache: Path | None) -> Path:
 
 def _as_json(status: CatalogueStatus) -> dict[str, object]:
     """With the makers' files, for machines without internet."""
-    return asdict(status) | {"files": [asdict(file) for file in CATALOGUE[status.name].files]}
+    files = () if status.is_own else CATALOGUE[status.name].files
+    return asdict(status) | {"files": [asdict(file) for file in files]}

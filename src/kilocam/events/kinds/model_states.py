@@ -1,7 +1,7 @@
 """The state of the catalogue's models on a machine, as the command line and the API show it."""
 
 from dataclasses import dataclass
-from typing import Literal
+from typing import Literal, get_args
 
 DESCRIPTION_MODEL = "siglip2-base"
 """Optional; embeds pictures and texts in one space, for search by description."""
@@ -11,10 +11,16 @@ LARGE_VISION_MODEL = "smolvlm2-500m"
 """Optional; once it is installed, it takes the place of `VISION_MODEL`."""
 LANGUAGE_MODEL = "smollm2-1.7b"
 """Optional; rewords questions that the grammar does not understand."""
+LARGE_YOLOX_MODEL = "yolox-s"
+"""Optional; a detector that the settings can name."""
 INTERRUPTED = "it was interrupted"
 """In the problem of an installation whose process was killed."""
 
 InstallState = Literal["available", "installing", "installed", "failed"]
+DetectorFamily = Literal["yolox", "yolo", "detr", "rt-detr", "d-fine", "rf-detr"]
+DETECTOR_FAMILIES: tuple[str, ...] = get_args(DetectorFamily)
+MAX_DETECTOR_BYTES = 500_000_000
+"""Of a user's own file. The largest YOLOX has 400 MB."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -34,6 +40,19 @@ class CatalogueStatus:
     done_bytes: int = 0
     problem: str = ""
     """Why the last attempt failed; it stays during the next one."""
+    is_own: bool = False
+    """A detector from the user's own file."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OwnDetector:
+    """What a user says about an ONNX file; Kilocam works out the empty values."""
+
+    file_name: str
+    name: str = ""
+    family: str = ""
+    classes: str = ""
+    """Their names between commas, from number 0 on."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -145,6 +145,7 @@ SENTENCES = {
     "set_https": translatable("{who} changed the access by HTTPS."),
     "get_certificate": translatable("{who} downloaded the certificate."),
     "add_model": translatable("{who} added the model {name}."),
+    "add_detector": translatable("{who} added the model {name}."),
     "remove_model": translatable("{who} removed the model {name}."),
     "drain_machine": translatable("{who} took the machine {name} out of service."),
     "resume_machine": translatable("{who} put the machine {name} back into service."),

@@ -377,6 +377,17 @@ async def test_named_detector_stays_when_the_default_is_installed(
         assert (stage.models.looking, stage.models.problem) == (current.reference, "")
 
 
+async def test_workers_of_a_large_detector_get_more_time_and_memory(
+    server: Server, tmp_path: Path, current: ModelManifest
+) -> None:
+    own = replace(install_yolox(tmp_path / "models"), name="mine")
+    (tmp_path / "models" / "mine.json").write_text(own.to_json())
+    async with _started(server, tmp_path, detector="mine") as stage:
+        assert stage.pool is not None
+        assert stage.pool.options.task_s > ONE.task_s
+        assert stage.pool.options.max_rss_bytes > ONE.max_rss_bytes
+
+
 async def test_status_that_cannot_be_written_shows_in_health(
     server: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

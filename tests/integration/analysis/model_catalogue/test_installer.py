@@ -212,7 +212,7 @@ def test_other_export_is_accepted_only_if_it_passes_the_trial(tmp_path):
     assert load_model(YOLOX_MODEL, tmp_path / "models").manifest == manifest
 
     listed = json.loads(models("list", "--json", cache=tmp_path).stdout)["items"]
-    assert [each["state"] for each in listed] == ["installed", *["available"] * 14]
+    assert [each["state"] for each in listed] == ["installed", *["available"] * 15]
     assert listed[0]["source"] == manifest.source
 
 

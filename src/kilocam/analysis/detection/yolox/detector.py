@@ -11,15 +11,23 @@ from dataclasses import replace
 
 import numpy as np
 
-from kilocam.analysis.detection.detector import MIN_SCORE, Floats, Pixels, select_detections
+from kilocam.analysis.detection.detector import (
+    MAX_BOXES,
+    MIN_SCORE,
+    Floats,
+    Pixels,
+    mismatch_error,
+    reported_classes,
+    select_detections,
+)
+from kilocam.analysis.detection.onnx_detector import to_corners
 from kilocam.analysis.detection.yolox.network_reshape import STRIDES, reshape_network
-from kilocam.analysis.errors import ModelError, format_error
+from kilocam.analysis.errors import format_error
 from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.models.onnx_session import OnnxSession
 from kilocam.core import Detection
 from kilocam.core.types.accelerators import Accelerator
 from kilocam.core.types.geometry import Box
-from kilocam.core.types.object_classes import DETECTOR_LABELS
 
 _log = logging.getLogger(__name__)
 
@@ -35,6 +43,8 @@ MAX_ASPECT = 4.0
 MAX_SESSIONS = 6
 """An accelerator compiles a session for each input size; the one unused for longest is closed.
 On the CPU, one session takes all sizes."""
+_NANO_PIXELS = 416 * 416
+"""A network that was exported for more pixels gets inputs that are larger by the same factor."""
 _STEP = STRIDES[-1]
 _PADDING = 114
 """The grey with which the makers fill the input."""
@@ -55,8 +65,8 @@ class YoloxDetector:
         self.reference = model.manifest.reference
         self._model, self._accelerator = model, accelerator
         _, _, self.height, self.width = model.manifest.input
-        classes = {c: k for c, k in sorted(model.manifest.classes.items()) if k in DETECTOR_LABELS}
-        self._columns, self._labels = np.array(list(classes)), tuple(classes.values())
+        self._columns, self._labels = reported_classes(model.manifest)
+        self._area = max(1.0, self.width * self.height / _NANO_PIXELS)
         self._guessed = [c for c, k in model.manifest.classes.items() if k in CAR_LOOKALIKES]
         self._sessions: OrderedDict[tuple[int | None, int | None], OnnxSession] = OrderedDict()
         self._fixed: OnnxSession | None = None
@@ -72,7 +82,7 @@ class YoloxDetector:
             scale = min(self.width / width, self.height / height)
             return max(1, round(width * scale)), max(1, round(height * scale))
         is_large = width * height >= LARGE_PICTURE_PIXELS
-        pixels = LARGE_INPUT_PIXELS if is_large else SMALL_INPUT_PIXELS
+        pixels = self._area * (LARGE_INPUT_PIXELS if is_large else SMALL_INPUT_PIXELS)
         aspect = min(max(width / height, 1 / MAX_ASPECT), MAX_ASPECT)
         wide, high = math.sqrt(pixels * aspect), math.sqrt(pixels / aspect)
         return _STEP * round(wide / _STEP), _STEP * round(high / _STEP)
@@ -97,14 +107,13 @@ class YoloxDetector:
         height, width, _ = pixels.shape
         heads = zip(self._run(pixels), STRIDES, strict=True)
         cells = np.concatenate([_decode(head, stride) for head, stride in heads])
-        middles, sizes = cells[:, 1::-1], cells[:, 3:1:-1]
-        in_pixels = np.hstack((middles - sizes / 2, middles + sizes / 2))
-        corners = (in_pixels / ((height, width) * 2)).astype(np.float32)
+        corners = (to_corners(cells[:, [1, 0, 3, 2]]) / ((height, width) * 2)).astype(np.float32)
         classes = cells[:, _BOX_COLUMNS:]
         # A cell shows one object. If that is a bench, it is not also a less likely person.
         is_best = classes[:, self._columns] >= classes.max(axis=1, keepdims=True)
         scores = classes[:, self._columns] * cells[:, 4:_BOX_COLUMNS] * is_best
-        found = select_detections(corners, scores, self._labels, aspect, at_us)
+        limit = round(MAX_BOXES * self._area)
+        found = select_detections(corners, scores, self._labels, aspect, at_us, limit=limit)
         alike = classes[:, self._guessed].max(axis=1, keepdims=True, initial=0)
         guesses = select_detections(
             corners, alike * cells[:, 4:_BOX_COLUMNS], ["car"], aspect, at_us
@@ -151,19 +160,15 @@ class YoloxDetector:
                 raise ValueError(f"it has the classes 0 to {count - 1}")
 
     def _use_fixed_size(self, cause: Exception) -> None:
-        reference = self._model.manifest.reference
         self._sessions.clear()
         self._fixed = OnnxSession(self._model, accelerator=self._accelerator)
         try:
             self._check(self.width, self.height)
         except Exception as error:
-            raise ModelError(
-                f"model {reference}: its network does not fit its manifest "
-                f"({format_error(error)}); correct the manifest or replace the network"
-            ) from error
+            raise mismatch_error(self._model.manifest, error) from error
         _log.warning(
             "model %s runs at %d x %d for all cameras, because it cannot be reshaped: %s",
-            reference,
+            self.reference,
             self.width,
             self.height,
             format_error(cause),

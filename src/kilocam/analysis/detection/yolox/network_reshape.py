@@ -4,7 +4,7 @@ Convolutions work at any size, but an export also writes its size into constants
 the names and the number of their nodes, so this module finds its way by the tensors' shapes.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 import numpy as np
 import onnx
@@ -27,7 +27,8 @@ def reshape_network(network: bytes, width: int | None, height: int | None) -> by
         ValueError: the network has another structure.
     """
     model = onnx.shape_inference.infer_shapes(onnx.load_model_from_string(network), data_prop=True)
-    graph, shapes = model.graph, _shapes(model.graph)
+    graph = model.graph
+    shapes = tensor_shapes((*graph.input, *graph.value_info, *graph.output))
     weights = {each.name for each in graph.initializer}
     (picture,) = (each for each in graph.input if each.name not in weights)
     heads = _find_heads(graph, shapes, shapes[picture.name], shapes[graph.output[0].name][-1])
@@ -55,10 +56,11 @@ def reshape_network(network: bytes, width: int | None, height: int | None) -> by
     return bytes(helper.make_model(reshaped, **versions).SerializeToString())
 
 
-def _shapes(graph: onnx.GraphProto) -> Shapes:
+def tensor_shapes(tensors: Iterable[onnx.ValueInfoProto]) -> Shapes:
+    """The declared shapes by name; a size that can vary is 0."""
     return {
         each.name: tuple(dim.dim_value for dim in each.type.tensor_type.shape.dim)
-        for each in (*graph.input, *graph.value_info, *graph.output)
+        for each in tensors
     }
 
 

@@ -10,16 +10,21 @@ from kilocam.analysis.models.coco import COCO
 from kilocam.analysis.models.manifest import SPEECH_RUNTIME, YOLOX_RUNTIME
 
 
-def copy_yolox(sources: Sequence[Path], folder: Path) -> ModelLayout:
+def copy_yolox(sources: Sequence[Path], folder: Path, side: int = 416) -> ModelLayout:
     """Copy the network into `folder`."""
     [network] = sources
     shutil.copyfile(network, folder / "network.onnx")
     return ModelLayout(
         file=f"{folder.name}/network.onnx",
         runtime=YOLOX_RUNTIME,
-        input=(1, 3, 416, 416),
+        input=(1, 3, side, side),
         classes=dict(enumerate(COCO.values())),
     )
+
+
+def copy_large_yolox(sources: Sequence[Path], folder: Path) -> ModelLayout:
+    """The same for the networks from YOLOX-s on."""
+    return copy_yolox(sources, folder, 640)
 
 
 def copy_ocr(sources: Sequence[Path], folder: Path) -> ModelLayout:

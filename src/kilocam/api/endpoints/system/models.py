@@ -1,15 +1,15 @@
 """Endpoints that list the models in use, and add and remove those that come from their makers.
 
-A caller names a model of the catalogue, never a file or an address.
+A caller names a model of the catalogue or uploads a detector; it never names a path or an address.
 """
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Sequence
 from dataclasses import replace
 from typing import Annotated, Protocol
 
 from pydantic import Field
 
-from kilocam.api.catalogue import EndpointSet, endpoint
+from kilocam.api.catalogue import BodyStream, EndpointSet, endpoint
 from kilocam.core import KilocamError
 from kilocam.core.operations import (
     Finished,
@@ -22,9 +22,12 @@ from kilocam.core.operations import (
 from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.events.kinds.model_states import (
     INTERRUPTED,
+    LARGE_YOLOX_MODEL,
     CatalogueStatus,
+    DetectorFamily,
     InstallState,
     MachineModels,
+    OwnDetector,
 )
 from kilocam.fleet import SYSTEM, Role
 from kilocam.fleet.access import Caller, Problem
@@ -48,6 +51,9 @@ class ModelSource(Protocol):
 
     async def add(self, name: str) -> None:
         """Begin the installation, and return."""
+
+    async def add_own(self, told: OwnDetector, size_bytes: int, body: AsyncIterator[bytes]) -> str:
+        """Add a detector to this machine; returns its name, or raises `Problem`."""
 
     async def stop(self, name: str) -> None:
         """Stop the installation; an installed model stays."""
@@ -81,6 +87,7 @@ class CatalogueModelOut(ApiModel):
     licence: str
     download_bytes: int
     installed_bytes: int
+    is_own: Annotated[bool, Field(description="A detector from your own file.")] = False
     state: Annotated[InstallState, Field(description="`installed` only if all machines have it.")]
     machines: Annotated[
         list[MachineModelOut], Field(description="The running machines with analysis or API.")
@@ -104,11 +111,29 @@ class CatalogueModelName(ApiModel):
     name: Annotated[str, Field(max_length=80)]
 
 
-class ModelCatalogueEndpoints(EndpointSet):
-    """The endpoints on the catalogue of models."""
+class DetectorFile(ApiModel):
+    """An ONNX file of a detector."""
 
-    def __init__(self, source: ModelSource, long: LongCalls) -> None:
-        self._source, self._long = source, long
+    file_name: Annotated[str, Field(min_length=1, max_length=255)] = "model.onnx"
+    name: Annotated[str, Field(max_length=80, description="Default: from `file_name`.")] = ""
+    family: Annotated[DetectorFamily | None, Field(description="Default: recognised.")] = None
+    classes: Annotated[
+        str,
+        Field(
+            max_length=8000,
+            description="All of them between commas, from number 0 on. Default: recognised.",
+        ),
+    ] = ""
+    body: BodyStream
+
+
+class ModelCatalogueEndpoints(EndpointSet):
+    """The endpoints on the catalogue of models. `detectors` are those that the settings name."""
+
+    def __init__(
+        self, source: ModelSource, long: LongCalls, detectors: Collection[str] = ()
+    ) -> None:
+        self._source, self._long, self._detectors = source, long, detectors
         long.add(OperationKind(ADD_MODEL, self._step, self._undo))
 
     @endpoint(
@@ -148,6 +173,32 @@ class ModelCatalogueEndpoints(EndpointSet):
         return _model(model, await self._source.machines())
 
     @endpoint(
+        name="add_detector",
+        summary="Upload an ONNX file of a detector, of up to 500 MB; it is tried and installed.",
+        method="POST",
+        path="/v1/detectors",
+        needs=Role.ADMIN,
+        in_system=True,
+        status=201,
+        accepts=("application/octet-stream",),
+        streams_body=True,
+    )
+    async def add_detector(self, caller: Caller, given: DetectorFile) -> CatalogueModelOut:
+        """The file stays on this machine, so it would not reach the analysts of several."""
+        if len(await self._changeable_machines(caller)) > 1:
+            detail = "an upload reaches one machine only: run `kilocam models add-detector` on each"
+            raise Problem(409, "conflict", detail)
+        size_bytes, body = given.body()
+        told = OwnDetector(
+            file_name=given.file_name,
+            name=given.name,
+            family=given.family or "",
+            classes=given.classes,
+        )
+        name = await self._source.add_own(told, size_bytes, body)
+        return _model(await self._changeable(caller, name), await self._source.machines())
+
+    @endpoint(
         name="remove_model",
         summary="Remove a model from all machines, or stop adding it.",
         method="DELETE",
@@ -158,7 +209,10 @@ class ModelCatalogueEndpoints(EndpointSet):
     )
     async def remove(self, caller: Caller, given: CatalogueModelName) -> Nothing:
         """Remove a model."""
-        await self._changeable(caller, given.name)
+        model = await self._changeable(caller, given.name)
+        if model.name in self._detectors and (model.is_own or model.name == LARGE_YOLOX_MODEL):
+            detail = f"the settings name {model.name} as a detector: change them and restart first"
+            raise Problem(409, "conflict", detail)
         for id_ in await self._open_operations(given.name):
             await self._long.store.cancel(SYSTEM, id_)
         try:
@@ -172,7 +226,8 @@ class ModelCatalogueEndpoints(EndpointSet):
         return await self._long.starter(self._prepare)(replace(caller, tenant=SYSTEM), given)
 
     async def _prepare(self, caller: Caller, given: CatalogueModelName) -> NewOperation:
-        await self._changeable(caller, given.name)
+        if (await self._changeable(caller, given.name)).is_own:
+            raise Problem(409, "conflict", f"{given.name} is your own file: upload it again")
         return NewOperation(ADD_MODEL, {"machines": [*await self._states(given.name)]}, given.name)
 
     async def _step(self, run: OperationRun) -> NextStep | Finished:
@@ -215,14 +270,17 @@ class ModelCatalogueEndpoints(EndpointSet):
         return {m.machine: each for m in machines for each in m.models if each.name == name}
 
     async def _changeable(self, caller: Caller, name: str) -> CatalogueStatus:
-        if not caller.manages_models:
-            raise _forbidden()
-        machines = await self._source.machines()
-        known = {each.name: each for each in machines[0].models}
+        known = {each.name: each for each in (await self._changeable_machines(caller))[0].models}
         if name not in known:
             raise Problem(
                 404, "not-found", f"model {name!r} does not exist: use one of {', '.join(known)}"
             )
+        return known[name]
+
+    async def _changeable_machines(self, caller: Caller) -> Sequence[MachineModels]:
+        if not caller.manages_models:
+            raise _forbidden()
+        machines = await self._source.machines()
         if not any(each.is_writable for each in machines):
             raise Problem(
                 409,
@@ -230,7 +288,7 @@ class ModelCatalogueEndpoints(EndpointSet):
                 "the folder of models is read-only: run `kilocam models` as its owner, or build "
                 "the container's image with the models that you want",
             )
-        return known[name]
+        return machines
 
 
 class ModelEndpoints(EndpointSet):
@@ -299,6 +357,7 @@ def _model(model: CatalogueStatus, machines: Sequence[MachineModels]) -> Catalog
         licence=model.licence,
         download_bytes=model.download_bytes,
         installed_bytes=model.installed_bytes,
+        is_own=model.is_own,
         state=min((each.state for each in states), key=_STATE_ORDER.index),
         machines=states,
     )

@@ -192,12 +192,16 @@ def _alert_checker(
 
 def _settings_endpoints(wiring: ApiWiring, model_manager: ModelManager) -> Sequence[EndpointSet]:
     installation, stores = wiring.installation, wiring.stores
-    documents = stores.fleet.documents
+    documents, analysis = stores.fleet.documents, installation.settings.analysis
     return (
         CameraDeviceEndpoints(stores.fleet, wiring.server.devices),
         CameraCardEndpoints(stores.fleet, wiring.server.devices),
         MachineEndpoints(machine_admin(installation, documents)),
-        ModelCatalogueEndpoints(model_manager, stores.operations),
+        ModelCatalogueEndpoints(
+            model_manager,
+            stores.operations,
+            [each.partition("@")[0] for each in (analysis.detector, analysis.canary)],
+        ),
         MutedCameraEndpoints(stores.fleet),
         OutputSettingEndpoints(
             OutputEditor(

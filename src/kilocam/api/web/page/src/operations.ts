@@ -248,7 +248,7 @@ export type ApiServerList = { items: Array<ApiServerOut>; next_cursor?: null; };
 export type MachineOut = { name: string; state: "running" | "draining" | "drained" | "refused" | "away"; drain: boolean; roles: Array<string>; labels: Array<string>; address: string; version: string; recorders: number; cameras: number; recording: number; clock_offset_s: number; away_since: string | null; uncopied_bytes: number | null; uncopied: string; problems: Array<string>; };
 export type MachineList = { items: Array<MachineOut>; next_cursor?: null; problems: Array<string>; };
 export type MachineModelOut = { machine: string; state: "available" | "installing" | "installed" | "failed"; version: string; source: string; step: string; done_bytes: number; problem: string; };
-export type CatalogueModelOut = { name: string; purpose: string; licence: string; download_bytes: number; installed_bytes: number; state: "available" | "installing" | "installed" | "failed"; machines: Array<MachineModelOut>; };
+export type CatalogueModelOut = { name: string; purpose: string; licence: string; download_bytes: number; installed_bytes: number; is_own?: boolean; state: "available" | "installing" | "installed" | "failed"; machines: Array<MachineModelOut>; };
 export type CatalogueModelList = { items: Array<CatalogueModelOut>; next_cursor?: null; may_change: boolean; read_only_machines: Array<string>; };
 export type AgreementOut = { known: number; missed: number; found: number; extra: number; };
 export type TrialOut = { beside: string; verdict: "undecided" | "promoted" | "rolled back"; why: string; begun: string; decided: string | null; looks: number; failed: number; kinds: Record<string, AgreementOut>; cost_us: number; candidate_cost_us: number; };
@@ -474,6 +474,7 @@ export type Operations = {
   list_model_catalogue: [{ }, CatalogueModelList];
   add_model: [{ name: string; idempotency_key?: string | null; }, CatalogueModelOut];
   remove_model: [{ name: string; }, null];
+  add_detector: [{ file_name?: string; name?: string; family?: "yolox" | "yolo" | "detr" | "rt-detr" | "d-fine" | "rf-detr" | null; classes?: string; body: Blob; }, CatalogueModelOut];
   list_models: [{ }, ModelList];
   get_operation: [{ id: string; }, OperationOut | OperationStatus];
   cancel_operation: [{ id: string; }, OperationOut | OperationStatus];
@@ -706,6 +707,7 @@ export const ROUTES = {
   list_model_catalogue: ["GET", "/v1/model-catalogue"],
   add_model: ["PUT", "/v1/model-catalogue/{name}"],
   remove_model: ["DELETE", "/v1/model-catalogue/{name}"],
+  add_detector: ["POST", "/v1/detectors"],
   list_models: ["GET", "/v1/models"],
   get_operation: ["GET", "/v1/operations/{id}"],
   cancel_operation: ["DELETE", "/v1/operations/{id}"],
