@@ -7,10 +7,12 @@ import { CatalogueModelList, CatalogueModelOut, MachineModelOut } from "../opera
 import { runOperation } from "../operations/runOperation";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
+import { AddDetector } from "./AddDetector";
 import "./models.css";
 
 export const RENEW_MS = 1000;
 export const LANGUAGE_MODEL = "smollm2-1.7b";
+const LARGE_DETECTOR = "yolox-s";
 const PROBLEM_MS = 5000;
 
 const STATES: Record<MachineModelOut["state"], string> = {
@@ -28,6 +30,7 @@ const STEPS: Record<string, string> = {
 /** The server's texts are English; a model that is missing here shows them. */
 export const PURPOSES: Record<string, string> = {
   "yolox-nano": t("Finds people, vehicles and animals; better than the built-in detector."),
+  [LARGE_DETECTOR]: t("A larger detector than yolox-nano, for a machine with CPU time to spare."),
   "detr-resnet-50": t("Takes a second look at motion without an object; finds more people at night."),
   "siglip2-base": t("Searches by description, and finds the same person on other cameras."),
   faces: t("Tells enrolled people from strangers, at the cameras that you choose."),
@@ -46,14 +49,19 @@ export const PURPOSES: Record<string, string> = {
 };
 /** The first run does not offer models that come with Kilocam, or replace each other.
  * The language model is larger than all others together, so it is chosen by itself.
- * That of faces is offered once they are switched on. */
-export const isOffered = (name: string): boolean => !/^(ssdlite|likeness|ppocr|whisper|yamnet|smollm2|faces)\b/.test(name);
+ * That of faces is offered once they are switched on. The larger detector needs a setting. */
+export const isOffered = (name: string): boolean => !/^(ssdlite|likeness|ppocr|whisper|yamnet|smollm2|faces|yolox-s)\b/.test(name);
 
 export function ModelSettings() {
   const { data, trouble, reload } = useLoad(() => api("list_model_catalogue", {}), [], RENEW_MS);
   const { problem, items: loaded } = useLoad(() => api("list_models", {}), [], PROBLEM_MS).data ?? {};
   const speechModel = loaded?.find(({ role }) => role === "listener")?.name;
   if (!data) return <Trouble text={trouble} />;
+  const machines = data.items[0]?.machines ?? [];
+  const detectorHint = ({ name, state }: CatalogueModelOut) =>
+    loaded?.some((each) => each.name === name && ["current", "promoted"].includes(each.role))
+      ? t("It detects objects now.")
+      : state === "installed" && t("To use it, set {0} and restart Kilocam.", `analysis.detector = "${name}"`);
   return (
     <>
       <p class="dim">{t("Each model comes from the source that is shown with it. Your pictures stay here, and recording goes on.")}</p>
@@ -64,7 +72,10 @@ export function ModelSettings() {
           <li key={model.name} data-testid="model">
             <div class="spread">
               <b>{model.name}</b>
-              <p>{PURPOSES[model.name] ?? model.purpose}</p>
+              <p>
+                {model.is_own ? t("Your own detector.") : (PURPOSES[model.name] ?? model.purpose)}{" "}
+                {(model.is_own || model.name === LARGE_DETECTOR) && detectorHint(model)}
+              </p>
               <small>{factsOf(model)}</small>
             </div>
             {mayChange(data, model) && <Actions {...{ model, reload }} />}
@@ -74,6 +85,7 @@ export function ModelSettings() {
           </li>
         ))}
       </ul>
+      {data.may_change && machines.length === 1 && !data.read_only_machines.length && <AddDetector onAdded={reload} />}
       <p class="dim">
         {speechModel && t("{0} transcribes speech.", speechModel)}{" "}
         {t("Kilocam uses the best installed speech model, unless analysis.speech_model names another.")}
@@ -100,7 +112,7 @@ export function ChangeLimits({ catalogue }: { catalogue: CatalogueModelList }) {
 
 const factsOf = (model: CatalogueModelOut): string =>
   [
-    t("download {0}", formatBytes(model.download_bytes)),
+    ...(model.is_own ? [] : [t("download {0}", formatBytes(model.download_bytes))]),
     t("on disk {0}", formatBytes(model.installed_bytes)),
     model.licence === "not stated" ? t("licence not stated") : model.licence,
     ...new Set(model.machines.map(({ source }) => source)),
@@ -132,7 +144,10 @@ function Actions({ model, reload }: { model: CatalogueModelOut; reload: () => vo
   const add = () => new Promise((begun, refused) => runOperation("add_model", { name }, begun).catch(refused)).then(reload);
   const stop = () => api("remove_model", { name }).then(reload);
   const remove = async () => {
-    if (!confirm(t("Remove {0}? To get it back, Kilocam downloads {1}.", name, formatBytes(model.download_bytes)))) return;
+    const question = model.is_own
+      ? t("Remove {0}? To get it back, you need its file.", name)
+      : t("Remove {0}? To get it back, Kilocam downloads {1}.", name, formatBytes(model.download_bytes));
+    if (!confirm(question)) return;
     await stop();
     announce(t("{0} was removed", name));
   };
@@ -145,7 +160,7 @@ function Actions({ model, reload }: { model: CatalogueModelOut; reload: () => vo
   if (state === "installing") return isSomewhere ? button(t("Remove"), remove) : button(t("Cancel"), stop);
   return (
     <>
-      {state !== "installed" && button(state === "failed" ? t("Try again") : t("Add"), add)}
+      {state !== "installed" && !model.is_own && button(state === "failed" ? t("Try again") : t("Add"), add)}
       {(isSomewhere || state === "failed") && button(t("Remove"), isSomewhere ? remove : stop)}
     </>
   );

@@ -15,7 +15,7 @@ export function ModelStep({ next, beside }: StepProps) {
   const { data, trouble } = useLoad(() => api("list_model_catalogue", {}), [], RENEW_MS);
   const [unwanted, setUnwanted] = useState(OPTIONAL);
   if (!data) return <Trouble text={trouble} />;
-  const models = data.items.filter(({ name }) => isOffered(name) || OPTIONAL.includes(name));
+  const models = data.items.filter(({ name, is_own }) => !is_own && (isOffered(name) || OPTIONAL.includes(name)));
   const open = models.filter((each) => ["available", "failed"].includes(each.state) && mayChange(data, each));
   const wanted = open.filter(({ name }) => !unwanted.includes(name));
   const bytes = wanted.reduce((sum, model) => sum + model.download_bytes, 0);
