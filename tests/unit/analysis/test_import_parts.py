@@ -40,6 +40,11 @@ def test_parts_cover_adjacent_files_as_one_film():
     assert clip.span == clip.film
 
 
+def test_import_that_an_earlier_release_began_keeps_its_parts():
+    film = [(0, 250 * S)]
+    assert [len([*plan_parts(film, are_long=each)]) for each in (True, False)] == [2, 6]
+
+
 def test_only_the_same_object_continues_a_stored_event():
     stored = [seen("parked", 70, 0.8, "car", still=True), seen("walker", 99)]
     part = outcome(

@@ -103,7 +103,7 @@ class ImportAnalysis:
     async def step(self, run: OperationRun) -> NextStep | Finished:
         """Analyse all parts that are left; each further step does some enrichments."""
         key, state = CameraKey(run.tenant, run.input["camera"]), _Checkpoint(**run.checkpoint)
-        parts = list(plan_parts(run.input["spans"]))
+        parts = _parts_of(run)
         if state.part < len(parts):
             with suppress(ResultDeferred):
                 await self._analyse_parts(run, key, parts)
@@ -125,7 +125,7 @@ class ImportAnalysis:
         """Run the enrichments that are owed, as another import passes over stored windows."""
         key, state = CameraKey(run.tenant, run.input["camera"]), _Checkpoint(**run.checkpoint)
         if state.stored_us is not None and run.record.failures < _MAX_FAILURES:
-            part = list(plan_parts(run.input["spans"]))[state.part]
+            part = _parts_of(run)[state.part]
             await self._take_outcome(run, state, *await self._analyse(key, part, state.stored_us))
 
     async def _analyse_parts(
@@ -261,3 +261,7 @@ def _describe_failure(key: CameraKey, span: Span) -> str:
         f"camera {key.camera}: the analysis failed at {format_time(span.start_us)}, so some "
         "minutes have no events: see the server's log, and import the file again"
     )
+
+
+def _parts_of(run: OperationRun) -> list[ImportPart]:
+    return list(plan_parts(run.input["spans"], are_long=run.input.get("long_parts", False)))

@@ -17,6 +17,8 @@ SHORT_US = 120_000_000
 """A shorter film may never show its scene at rest, so all of it is watched."""
 _MIN_PART_US, _MAX_PART_US, _PART_COUNT = 120_000_000, 300_000_000, 8
 """At each border, the tracker starts anew among those who stay, so there are few."""
+_SHORT_PART_US = 40_000_000
+"""For an import that 0.4.0 has begun, because its checkpoint has the number of a part."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,15 +40,14 @@ class ImportPart:
         return Span(start_us=self.span.start_us - OVERLAP_US, end_us=end_us)
 
 
-def plan_parts(times: Iterable[Sequence[int]]) -> Iterator[ImportPart]:
+def plan_parts(times: Iterable[Sequence[int]], *, are_long: bool = True) -> Iterator[ImportPart]:
     """Divide pairs of start and end. The parts do not depend on the machine, and so no event."""
     widened = (Span(start_us=a, end_us=b + OVERLAP_US) for a, b in times if a < b)
     for each in merge_spans(widened):
         film = Span(start_us=each.start_us, end_us=each.end_us - OVERLAP_US)
         length_us = film.end_us - film.start_us
-        count = max(
-            math.ceil(length_us / _MAX_PART_US), min(_PART_COUNT, length_us // _MIN_PART_US)
-        )
+        most = length_us // (_MIN_PART_US if are_long else _SHORT_PART_US)
+        count = max(math.ceil(length_us / _MAX_PART_US), min(_PART_COUNT, most))
         borders = (film.start_us + length_us * n // count for n in range(count + 1))
         for start_us, end_us in pairwise(borders):
             yield ImportPart(Span(start_us=start_us, end_us=end_us), film)

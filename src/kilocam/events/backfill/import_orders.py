@@ -71,7 +71,7 @@ class ImportAnalysisOrders:
             key.tenant,
             NewOperation(
                 ANALYSE_IMPORT_KIND,
-                {"camera": key.camera, "spans": times},
+                {"camera": key.camera, "spans": times, "long_parts": True},
                 title=key.camera,
                 cameras=[key.camera],
                 key=f"{ANALYSE_IMPORT_KIND}/{import_id}",
