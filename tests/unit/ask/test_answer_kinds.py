@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import AsyncMock
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -10,7 +11,7 @@ from tests.unit.ask.test_service import NOW, FakeData, ask, cited, person, said
 from kilocam.ask import CameraRule, Plan, RecordedFootage
 from kilocam.core import Gap, GapCause
 from kilocam.core.units import DAY_US, HOUR_US
-from kilocam.events import matches_filter
+from kilocam.events import HitCount, matches_filter
 from kilocam.events.reports.digest.anomalies import (
     Anomaly,
     AnomalyKind,
@@ -338,8 +339,11 @@ def test_car_is_not_called_a_van_without_a_model(kind):
 def test_line_ignores_no_condition(more, part):
     data = House()
     data.stored_rules = [CameraRule(camera="door-0", name="entry", kind="line")]
+    unfiltered = HitCount(rule="entry", kind="line", direction=None, label="person", hits=777)
+    data.hit_counts = AsyncMock(return_value=[unfiltered])
     plan = Plan(intent="count", cameras=["door-0"], words=["entry"], **more)
-    assert part in ask("", data, plan=plan).answer
+    answer = ask("", data, plan=plan).answer
+    assert (part in answer, "777" in answer) == (True, False)
 
 
 def test_plan_gives_the_same_answer_and_can_be_changed():

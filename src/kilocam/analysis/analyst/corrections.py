@@ -114,7 +114,11 @@ async def _load(transaction: Transaction, tenant: str) -> dict[str, CameraCorrec
         camera: CameraCorrections(
             events=tuple(events.get(camera, ())),
             filters=filters.get(camera, NO_FILTERS),
-            lines=tuple(e.test for e in rules.get(camera, ()) if isinstance(e.test, Line)),
+            lines=tuple(
+                (e.test.first, e.test.second)
+                for e in rules.get(camera, ())
+                if isinstance(e.test, Line)
+            ),
             areas=tuple(
                 IgnoredArea(polygon=e.test.polygon, labels=rule_labels(e), schedule=e.schedule)
                 for e in rules.get(camera, ())

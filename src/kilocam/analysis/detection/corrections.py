@@ -18,8 +18,7 @@ from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.analysis.detection.tracking.places import neighbour_steps
 from kilocam.analysis.pictures import Picture, box_slices
 from kilocam.core import Detection
-from kilocam.core.types.camera_rules import Line
-from kilocam.core.types.geometry import Box, contains, intersection, iou
+from kilocam.core.types.geometry import Box, Segment, contains, intersection, iou
 from kilocam.core.types.object_filters import NO_FILTERS, ObjectFilters
 from kilocam.events.kinds.analysed_pictures import Verdict
 from kilocam.events.kinds.analysis_results import Contribution, TimedBox
@@ -53,7 +52,7 @@ class CameraCorrections:
     """The newest first, because it decides if several fit."""
     filters: ObjectFilters = NO_FILTERS
     """They remove no detection, but hold events back (`filtered_events.py`)."""
-    lines: tuple[Line, ...] = ()
+    lines: tuple[Segment, ...] = ()
     """Objects near these get more pictures."""
 
     def __bool__(self) -> bool:

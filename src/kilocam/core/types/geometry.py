@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 Point = tuple[float, float]
+Segment = tuple[Point, Point]
 Box = tuple[float, float, float, float]
 """x, y, width, height."""
 WHOLE_PICTURE: Box = (0.0, 0.0, 1.0, 1.0)
@@ -81,13 +82,11 @@ def contains(polygon: Sequence[Point], point: Point) -> bool:
     return inside
 
 
-def line_touches_box(first: Point, second: Point, box: Box) -> bool:
+def line_touches_box(line: Segment, box: Box) -> bool:
     """Whether a line segment has a point in common with a box."""
     x, y, w, h = box
     corners = ((x, y), (x + w, y), (x + w, y + h), (x, y + h))
-    return contains(corners, first) or any(
-        segments_touch(first, second, *e) for e in edges(corners)
-    )
+    return contains(corners, line[0]) or any(segments_touch(*line, *e) for e in edges(corners))
 
 
 def segments_touch(a: Point, b: Point, c: Point, d: Point) -> bool:

@@ -17,10 +17,9 @@ from tests.unit.analysis.detection.test_picture_analysis import (
 
 from kilocam.analysis.detection.stage_counter import StageCounter
 from kilocam.analysis.detection.window_pictures import PictureCursor
-from kilocam.core.types.camera_rules import Line
 
 FLASH = Patch(0, y=0, w=96, h=54, light=2.2)
-UPRIGHT = Line(first=(0.5, 1), second=(0.5, 0))
+UPRIGHT = ((0.5, 1), (0.5, 0))
 
 
 def test_sitter_who_leans_back_into_the_background_keeps_the_event():
@@ -104,7 +103,7 @@ def detector_runs(*others, **options):
 
 
 def test_detector_gets_each_picture_of_a_busy_view_and_near_a_line():
-    assert detector_runs() == detector_runs(lines=(Line(first=(0.9, 1), second=(0.9, 0)),)) < 9
+    assert detector_runs() == detector_runs(lines=(((0.9, 1), (0.9, 0)),)) < 9
     assert detector_runs(lines=(UPRIGHT,)) == 12
     assert detector_runs(replace(WALKER, x=-30), replace(WALKER, x=30)) == 12
 

@@ -40,9 +40,9 @@ from kilocam.analysis.detection.tracking.tracked_object import (
 )
 from kilocam.analysis.types import event_id
 from kilocam.core import MAX_BEFORE_ID_US, CameraKey, Detection, parse_timed_id
-from kilocam.core.types.camera_rules import Line
 from kilocam.core.types.geometry import (
     Box,
+    Segment,
     covered_share,
     distance_of_middles,
     enclosing_box,
@@ -196,16 +196,16 @@ class Tracker:
         """Where the objects should be that have an event, move and were just seen."""
         return [track.predicted(at_us) for track in self._moving(at_us)]
 
-    def is_urgent(self, at_us: int, lines: Sequence[Line]) -> bool:
+    def is_urgent(self, at_us: int, lines: Sequence[Segment]) -> bool:
         """Whether a moving object will soon have left its place, or be at a counting line."""
         ways = [(t.predicted(at_us), t.predicted(at_us + SOON_US)) for t in self._moving(at_us)]
         return any(
             not iou(now, soon)
-            or any(line_touches_box(e.first, e.second, enclosing_box((now, soon))) for e in lines)
+            or any(line_touches_box(e, enclosing_box((now, soon))) for e in lines)
             for now, soon in ways
         )
 
-    def is_busy(self, at_us: int, lines: Sequence[Line]) -> bool:
+    def is_busy(self, at_us: int, lines: Sequence[Segment]) -> bool:
         """Whether objects may get mixed up, or be miscounted, if the detector skips a picture."""
         return len(self._moving(at_us)) >= BUSY_COUNT or self.is_urgent(at_us, lines)
 
