@@ -18,7 +18,7 @@ from kilocam.core import ConfigError, check_id, format_duration, redact_camera_u
 from kilocam.core.operations import Finished, NewOperation, NextStep, OperationKind, OperationRun
 from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_options import CameraOptions
-from kilocam.core.types.object_filters import format_limits
+from kilocam.core.types.object_limits import format_limits
 from kilocam.events.retention.preview import (
     FootageLossOut,
     PlannedChange,

@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
-from kilocam.core.types.object_filters import AreaLimits, ScoreLimits
+from kilocam.core.types.object_limits import AreaLimits, ScoreLimits
 
 Transport = Literal["auto", "tcp", "udp", "http", "websocket"]
 """How the packets of an RTSP session travel."""

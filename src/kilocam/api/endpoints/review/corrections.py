@@ -13,7 +13,8 @@ from kilocam.core import CameraKey, EventSource, format_time
 from kilocam.core.types.api_model import ApiModel, CameraId, Nothing
 from kilocam.core.types.camera_options import CameraOptions
 from kilocam.core.types.object_classes import CAMERA_GROUPS, DETECTOR_LABELS, KIND_OF
-from kilocam.core.types.object_filters import AreaLimits, ObjectFilters, ScoreLimits, text_of
+from kilocam.core.types.object_filters import ObjectFilters
+from kilocam.core.types.object_limits import AreaLimits, ScoreLimits, text_of
 from kilocam.events import Event, EventQueries, EventsNotFound
 from kilocam.events.corrections.store import (
     Correction,
