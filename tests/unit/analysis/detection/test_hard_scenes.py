@@ -44,6 +44,7 @@ def test_person_who_stays_behind_another_for_long_keeps_the_event():
 
 def test_people_who_get_one_box_as_they_pass_keep_their_events():
     camera, other = camera_with(), replace(WALKER, seed=6)  # dressed alike
+    shared = []
     for step in range(30):
         one, two = replace(WALKER, x=20 + 1.5 * step), replace(other, x=65 - 1.5 * step)
         if abs(one.x - two.x) > 7:
@@ -52,7 +53,9 @@ def test_people_who_get_one_box_as_they_pass_keep_their_events():
         left, right = sorted((one.x, two.x))
         both = replace(one, x=left, w=round(right - left) + 5, is_drawn=False)
         camera.show(replace(one, label=""), replace(two, label=""), both)
+        shared.append(max(camera.events.values(), key=lambda each: each.last_us).boxes[-1].quality)
     first, second = camera.events.values()
+    assert shared[-1] < first.boxes[-1].quality  # so the best picture shows one of them alone
     assert first.boxes[-1].box[0] > 0.6 > 0.3 > second.boxes[-1].box[0]
 
 

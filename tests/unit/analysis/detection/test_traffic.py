@@ -64,6 +64,16 @@ def test_lost_car_does_not_wait_in_the_lane_for_the_next_one():
     assert follow(cars, 9, 4, is_missed) == [[0], [1]]
 
 
+def test_cars_in_key_frames_that_are_seconds_apart_are_not_the_same():
+    tracker, ids = Tracker(CameraKey("default", "road")), set()
+    for number, distance_m in enumerate((20, 18)):
+        at_us = number * 3_500_000
+        found = Detection(label="car", score=0.8, box=on_road(distance_m, 0), at_us=at_us)
+        tracker.begin_window(at_us)
+        ids |= {tracker.update([found], at_us, 16 / 9)[0].event_id}
+    assert len(ids) == 2
+
+
 def test_car_that_is_hidden_for_a_moment_keeps_its_event():
     assert follow([driving(0, 10)], 7, 4, lambda _, at: 3 < at < 4.6) == [[0]]
 

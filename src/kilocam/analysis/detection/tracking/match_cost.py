@@ -202,6 +202,9 @@ def thing_cost(track: TrackedObject, found: Detection, aspect: float) -> float:
     is_scenery = track.is_at_rest and track.movement is not None and track.movement.is_scenery
     if is_scenery and iou(track.box, found.box) < MIN_OVERLAP:
         return 0.0  # a car that passes it is another one
+    is_known = track.hits > 1 and unlikeness < 0
+    if abs(found.at_us - track.at_us) > MATCH_HORIZON_US and not is_known:
+        return 0.0
     is_cut = touches_edge(track.box) or touches_edge(found.box)
     overlap = iou(track.predicted(found.at_us), found.box)  # a tree may hide a part of it
     return (
@@ -219,9 +222,8 @@ def _course_cost(track: TrackedObject, found: Detection, aspect: float) -> float
     seen, elapsed = step_between(track.box, found.box, expected.factor), abs(seconds)
     size = math.sqrt(aspect * max(track.box[2] * track.box[3], found.box[2] * found.box[3]))
     way = complex(expected.across * aspect, expected.down) / size
-    error = (complex(seen.across * aspect, seen.down) / size - way) * cmath.rect(
-        1, -cmath.phase(way)
-    )
+    error = complex(seen.across * aspect, seen.down) / size - way
+    error *= cmath.rect(1, -cmath.phase(way))  # so the real part lies along the way
     along = THING_JITTER + ALONG_DRIFT * (abs(way) + elapsed)
     side = THING_JITTER + SIDE_DRIFT * (abs(way) + elapsed)
     size_spread = THING_SIZE_JITTER + SIZE_DRIFT_PER_S * elapsed

@@ -10,19 +10,15 @@ its input. A tracker is small and is passed from analysis to analysis.
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from itertools import chain
 
 import numpy as np
 
-from kilocam.analysis.detection.appearance import touches_edge
 from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.tracking.assignment import assign_pairs
-from kilocam.analysis.detection.tracking.evidence import MAX_JUMP_US, MIN_VOTES
 from kilocam.analysis.detection.tracking.fixtures import Fixture, is_fixture, learn_fixtures
 from kilocam.analysis.detection.tracking.match_cost import (
     hidden_cost,
     in_place_cost,
-    is_beside,
     other_kind_cost,
     resting_cost,
     staying_cost,
@@ -32,9 +28,16 @@ from kilocam.analysis.detection.tracking.match_cost import (
     weak_cost,
 )
 from kilocam.analysis.detection.tracking.motion_trails import Trail
+from kilocam.analysis.detection.tracking.new_objects import (
+    DetectedPicture,
+    find_crowded,
+    find_predecessor,
+    is_glare,
+    is_thing,
+    may_be_duplicate,
+)
 from kilocam.analysis.detection.tracking.places import Novelty, Scene
 from kilocam.analysis.detection.tracking.tracked_object import (
-    LOST_US,
     MATCH_HORIZON_US,
     TrackedObject,
 )
@@ -43,13 +46,11 @@ from kilocam.core import MAX_BEFORE_ID_US, CameraKey, Detection, parse_timed_id
 from kilocam.core.types.geometry import (
     Box,
     Segment,
-    covered_share,
-    distance_of_middles,
     enclosing_box,
     iou,
     line_touches_box,
 )
-from kilocam.core.types.object_classes import KIND_OF, THING_KINDS, UNKNOWN, label_precision
+from kilocam.core.types.object_classes import label_precision
 from kilocam.events.kinds.analysed_pictures import JudgedBox, Verdict
 from kilocam.events.kinds.analysis_results import Contribution
 
@@ -60,16 +61,6 @@ STILL_REPORT_US = 30_000_000
 MAX_TRACKS = 64
 PRESENT_US = 1_000_000
 """An object explains the motion at its place for so long after its last detection."""
-SAME_BOX = 0.7
-"""Boxes that overlap so much show one thing, whatever their labels."""
-SHARED_BOX = 0.4
-"""A new box that shares this much of the smaller one with a better box may show the same object."""
-SEPARATE_US = 1_000_000
-"""Such a box must last so long."""
-CROWDED_SHARE = 0.3
-"""People whose boxes share so much of the smaller one often get one box together."""
-GROUP_REACH = 1.5
-"""In heights of a person."""
 BUSY_COUNT = 3
 SOON_US = 500_000
 SCENERY_SCORE = 0.75
@@ -77,17 +68,6 @@ SCENERY_SCORE = 0.75
 
 Cost = Callable[[TrackedObject, Detection], float]
 """Below 0 if the detection may continue the track; the lower, the better."""
-
-
-@dataclass(frozen=True, slots=True)
-class _Picture:
-    """The picture that is being processed."""
-
-    found: Sequence[Detection]
-    with_event: Sequence[Detection]
-    aspect: float
-    is_sparse: bool
-    scene: Scene | None
 
 
 @dataclass(slots=True)
@@ -146,7 +126,7 @@ class Tracker:
         """
         self._age(at_us, scene)
         novelty = {id(e): scene.novelty(e.box) if scene else Novelty.UNKNOWN for e in found}
-        beings = [each for each in found if not _is_thing(each)]
+        beings = [each for each in found if not is_thing(each)]
         scenery = [each for each in beings if novelty[id(each)] is Novelty.SCENERY]
         new, scenery = self._continue_tracks(found, scenery, at_us, aspect)
         self.fixtures = learn_fixtures(self.fixtures, scenery, at_us)
@@ -159,7 +139,7 @@ class Tracker:
         for track in self.tracks:
             track.judge_movement(at_us, scene, found)
         known = [e for e in found if id(e) in owners and owners[id(e)].event_id]
-        picture = _Picture(found, known, aspect, scene is None or scene.is_sparse, scene)
+        picture = DetectedPicture(found, known, aspect, scene is None or scene.is_sparse, scene)
         return [self._judge(e, owners.get(id(e)), novelty[id(e)], picture) for e in found]
 
     def update_unchanged(self, at_us: int, scene: Scene) -> None:
@@ -281,7 +261,7 @@ class Tracker:
         new = [each for each in found if each.score >= THRESHOLD and each not in scenery]
         weak = [each for each in found if each.score < THRESHOLD and each not in scenery]
         tracks = [track for track in self.tracks if not track.has_left]
-        assign = partial(_assign, crowded=_find_crowded(tracks, found, at_us))
+        assign = partial(_assign, crowded=find_crowded(tracks, found, at_us))
         tracks, new = assign(tracks, new, trail_cost)
         tracks, scenery = assign(tracks, scenery, resting_cost)
         tracks, new = assign(tracks, new, in_place_cost)
@@ -297,17 +277,21 @@ class Tracker:
         return new, scenery
 
     def _judge(
-        self, found: Detection, track: TrackedObject | None, novelty: Novelty, picture: _Picture
+        self,
+        found: Detection,
+        track: TrackedObject | None,
+        novelty: Novelty,
+        picture: DetectedPicture,
     ) -> JudgedBox:
         """Add a detection to the evidence of its track, and open the event if that is enough."""
         verdict = Verdict.SCENERY if novelty is Novelty.SCENERY else Verdict.LOW_SCORE
         if track is not None and not track.event_id:
-            if _is_glare(found, picture):
+            if is_glare(found, picture):
                 track.evidence.add_glare(found)
             else:
                 track.evidence.add(found, novelty, picture.aspect, is_sparse=picture.is_sparse)
             is_sure = track.deserves_event or found.score >= self.confident_score
-            if _may_be_duplicate(track, found, picture):
+            if may_be_duplicate(track, found, picture):
                 verdict = Verdict.DUPLICATE
             elif is_sure and found.score >= THRESHOLD:
                 self._open(track, picture)
@@ -325,26 +309,15 @@ class Tracker:
             dropped = set(map(id, sorted(waiting, key=lambda track: track.at_us)[:excess]))
             self.tracks = [track for track in self.tracks if id(track) not in dropped]
 
-    def _open(self, track: TrackedObject, picture: _Picture) -> None:
+    def _open(self, track: TrackedObject, picture: DetectedPicture) -> None:
         """Give a track a new event, or that of a track that has followed its object so far."""
-        same = (e for e in self.tracks if track.may_replace(e))
-        beside = (e for e in self.tracks if _has_lost_its_person(e, track, picture.aspect))
-        for other in chain(same, beside, _hidden_in_group(self.tracks, track, picture)):
+        if (other := find_predecessor(self.tracks, track, picture)) is not None:
             track.take_event(other)
             self.tracks = [each for each in self.tracks if each is not other]
             return
         track.event_id = event_id(self.key, self.window_us, self.opened, self.kind)
         track.opened_us = self.window_us
         self.opened += 1
-
-
-def _find_crowded(
-    tracks: Sequence[TrackedObject], found: Sequence[Detection], at_us: int
-) -> list[Detection]:
-    """The boxes in which two people are expected."""
-    people = (t for t in tracks if t.kind == "person" and t.event_id and at_us - t.at_us < LOST_US)
-    boxes = [track.predicted(at_us) for track in people]
-    return [e for e in found if sum(covered_share(e.box, b) > CROWDED_SHARE for b in boxes) > 1]
 
 
 def _assign(
@@ -367,10 +340,6 @@ def _assign(
     )
 
 
-def _is_thing(found: Detection) -> bool:
-    return KIND_OF[found.label] in THING_KINDS
-
-
 def _may_have_gone(track: TrackedObject) -> bool:
     movement = track.movement
     return bool(movement and (movement.gone_us is not None or movement.may_be_passing(track.at_us)))
@@ -379,53 +348,3 @@ def _may_have_gone(track: TrackedObject) -> bool:
 def _may_continue(id_: str, window_us: int) -> bool:
     """Whether a window may add to an event: the store looks for no earlier part of it."""
     return (parse_timed_id(id_) or 0) - window_us <= MAX_BEFORE_ID_US
-
-
-def _has_lost_its_person(old: TrackedObject, new: TrackedObject, aspect: float) -> bool:
-    """Whether a track kept a part of a person, or their post, while a new one began beside it."""
-    return (
-        bool(old.event_id and old.missed_us and not old.has_left)
-        and old.kind == new.kind == "person"
-        and old.at_us >= new.first_us - MAX_JUMP_US
-        and is_beside(old.box, new.evidence.first_box, aspect)
-    )
-
-
-def _is_glare(found: Detection, picture: _Picture) -> bool:
-    """A vehicle brings its own light, and may be in one key frame only."""
-    is_exempt = found.label == UNKNOWN or (picture.is_sparse and _is_thing(found))
-    return picture.scene is not None and not is_exempt and picture.scene.is_glare(found.box)
-
-
-def _hidden_in_group(
-    tracks: Sequence[TrackedObject], new: TrackedObject, picture: _Picture
-) -> list[TrackedObject]:
-    """Who may be the person that steps out of a group: those lost in it, the nearest first."""
-    people = (each.box for each in picture.with_event if each.label == "person" == new.kind)
-    if all(covered_share(new.box, box) <= CROWDED_SHARE for box in people):
-        return []
-
-    def distance(track: TrackedObject) -> float:
-        return distance_of_middles(track.box, new.box, picture.aspect) / new.box[3]
-
-    near = (each for each in tracks if each.is_hidden(new.at_us) and distance(each) < GROUP_REACH)
-    return sorted(near, key=distance)
-
-
-def _may_be_duplicate(track: TrackedObject, found: Detection, picture: _Picture) -> bool:
-    """Whether a box may be a part of an object with a better box, or lie around two."""
-    others = [
-        other
-        for other in picture.found
-        if other.label != UNKNOWN and (other.score > found.score or other in picture.with_event)
-    ]
-    if _is_thing(found):
-        return any(iou(found.box, other.box) > SAME_BOX for other in others)
-    wait_us = SEPARATE_US if track.evidence.votes > MIN_VOTES else SEPARATE_US * 3 // 2
-    if found.at_us - track.first_us >= wait_us:
-        return False
-    people = [each for each in picture.with_event if each.label == found.label == "person"]
-    has_emerged = not (picture.is_sparse or touches_edge(track.evidence.first_box))
-    if has_emerged and any(is_beside(each.box, found.box, picture.aspect) for each in people):
-        return True
-    return any(not _is_thing(e) and covered_share(found.box, e.box) > SHARED_BOX for e in others)

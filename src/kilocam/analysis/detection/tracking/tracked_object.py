@@ -56,6 +56,7 @@ APPEARANCE_GAIN, SETTLED_APPEARANCE_GAIN = 0.3, 0.1
 """A vehicle shows other sides as it passes. The clothes of a person stay."""
 CROWDED_POSITION, CROWDED_VELOCITY, CROWDED_APPEARANCE = 0.5, 0.3, 0.2
 """Factors of the gains for a box that may show two people, or the other one."""
+CROWDED_QUALITY = 0.5
 HEIGHT_MEMORY_US, MIN_GROWN_FACTOR = 3_000_000, 0.6
 """Time constant of a person's usual height, and the least quality that a higher box keeps."""
 MIN_COLOUR_SIGHTINGS = 2
@@ -353,13 +354,12 @@ class TrackedObject:
         self.hits += 1
 
     def _doubt_growth(self, found: Detection) -> Detection:
-        """A box that is suddenly higher often holds two people, and is no better picture."""
+        """A box that is suddenly higher, or crowded, often holds two people: no better picture."""
         usual, height = self.usual_height or self.box[3], found.box[3]
         gain = min(1.0, abs(found.at_us - self.at_us) / HEIGHT_MEMORY_US)
         self.usual_height = usual + gain * (height - usual)
-        if height <= self.usual_height:
-            return found
-        factor = max(MIN_GROWN_FACTOR, (self.usual_height / height) ** 3)
+        factor = max(MIN_GROWN_FACTOR, min(1.0, self.usual_height / height) ** 3)
+        factor *= CROWDED_QUALITY if self.is_crowded else 1
         return replace(found, quality=round(found.quality * factor, 4))
 
     def _filter_motion(self, found: Detection) -> None:
