@@ -18,14 +18,14 @@ from tests.unit.analysis.detection.test_picture_analysis import (
 from kilocam.analysis.detection.stage_counter import StageCounter
 from kilocam.analysis.detection.window_pictures import PictureCursor
 
-FLASH = Patch(0, y=0, w=96, h=54, light=2.2)
+FLASH = Patch(0, y=0, w=55, h=54, light=2.3)
 UPRIGHT = ((0.5, 1), (0.5, 0))
 
 
 def test_sitter_who_leans_back_into_the_background_keeps_the_event():
     camera = camera_with(sitter := replace(WALKER, x=30, w=14, score=0.65))
-    leaning = replace(sitter, x=35, seed=7, score=0.8)
-    for pose, seconds in ((leaning, 5), (sitter, 40), (leaning, 5)):
+    leaning = replace(sitter, w=20, seed=7, score=0.8)
+    for pose, seconds in ((leaning, 5), (sitter, 15), (leaning, 5)):
         camera.show(pose, seconds=seconds)
     assert camera.classes == ["person"]
 
@@ -62,7 +62,7 @@ def test_people_who_get_one_box_as_they_pass_keep_their_events():
 def test_person_in_a_flash_is_no_event():
     camera = camera_with()
     for _ in range(3):
-        camera.show(FLASH, replace(WALKER, x=40, score=0.75, is_drawn=False))
+        camera.show(FLASH, replace(WALKER, x=40, score=0.75))  # a cloud, or the edge of a roof
         camera.show(seconds=3)
     assert camera.classes == []
 
@@ -74,11 +74,11 @@ def test_person_under_a_flashing_light_gets_an_event():
     assert camera.classes == ["person"]
 
 
-@pytest.mark.parametrize("label", ["person", ""])
-def test_box_that_only_grows_from_the_edge_is_no_event(label):
+@pytest.mark.parametrize(("label", "height"), [("person", 20), ("", 8)])
+def test_box_that_only_grows_from_the_edge_is_no_event(label, height):
     camera = camera_with()
-    for width in (2, 4, 7, 11, 17, 26, 40):
-        camera.show(Patch(0, label, 0.5, y=10, w=width, h=20))
+    for width in (2, 4, 7, 11, 17, 26, 40, 60):
+        camera.show(Patch(0, label, 0.5, y=10, w=width, h=height))
     assert camera.classes == []
 
 

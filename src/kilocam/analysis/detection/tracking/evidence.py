@@ -11,7 +11,7 @@ from kilocam.analysis.detection.appearance import EDGE_MARGIN, touches_edge
 from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.tracking.places import Novelty
 from kilocam.core import Detection
-from kilocam.core.types.geometry import Box, iou
+from kilocam.core.types.geometry import Box, covered_share, iou
 from kilocam.core.types.object_classes import KIND_OF, VEHICLE
 
 NO_SCORE, CLEAR_SCORE = 0.3, 0.7
@@ -35,7 +35,8 @@ LAST_PICTURE_WEIGHT = 0.5
 """For something new while only key frames are analysed: it may be gone by the next one."""
 MIN_GLARE_VOTES = 4
 """Clear detections that show somebody under a flashing light, or behind a misted lens."""
-MAX_EDGE_GROWTH = 1.5
+MAX_EDGE_GROWTH, MAX_NESTED_GROWTH, NESTED_SHARE = 1.5, 1.2, 0.95
+"""Of the area of a box at the edge; the second if it covers that share of the earlier box."""
 _COMMON = ("person", VEHICLE)
 
 
@@ -95,7 +96,8 @@ class Evidence:
 
 def only_grows(one: Box, other: Box) -> bool:
     """Whether a box has grown without leaving the picture's edge, as light does."""
-    has_grown = other[2] * other[3] > MAX_EDGE_GROWTH * one[2] * one[3]
+    limit = MAX_NESTED_GROWTH if covered_share(one, other) > NESTED_SHARE else MAX_EDGE_GROWTH
+    has_grown = other[2] * other[3] > limit * one[2] * one[3]
     return has_grown and touches_edge(one) and touches_edge(other)
 
 
