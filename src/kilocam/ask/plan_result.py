@@ -11,6 +11,7 @@ from kilocam.ask.coverage_text import (
     is_mostly_unseen,
     is_unrecorded,
 )
+from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import QuestionPlan
 from kilocam.ask.text_format import join_parts, join_words
 from kilocam.ask.types import CameraCoverage
@@ -50,11 +51,14 @@ class PlanResult:
     """The lines of the plan that have missed many."""
 
     @property
+    def is_minimum(self) -> bool:
+        """Whether more events exist than were found, for certain."""
+        return self.is_partial or bool(self.uncountable)
+
+    @property
     def is_complete(self) -> bool:
         """Whether the time is fully recorded and analysed, and its lines could count."""
-        return not (self.is_partial or self.uncountable) and is_complete(
-            self.coverage, self.cameras
-        )
+        return not self.is_minimum and is_complete(self.coverage, self.cameras)
 
     @property
     def is_unrecorded(self) -> bool:
@@ -93,4 +97,6 @@ class PlanResult:
             "a lower camera or a larger detector helps.",
             lines=join_words(self.uncountable),
         )
-        return join_parts(doubt, replace(self, uncountable=()).missing_text)
+        return join_parts(
+            mark_doubt(Doubt.UNCHECKED, doubt), replace(self, uncountable=()).missing_text
+        )

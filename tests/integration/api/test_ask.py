@@ -283,6 +283,7 @@ async def test_answer_counts_line_crossings(gateway: QuestionGateway) -> None:
     await store_walks(gateway.database, gate, T0 + 101 * S, [[(0.1, 0.5), (0.9, 0.5)]])
     answer = await gateway.ask(f"how many people crossed the door line at the gate {MINUTES}?")
     assert re.search('^At least 1 person .* across "door" .* larger detector', answer["answer"])
+    assert "larger detector" in answer["doubt"]
 
 
 @pytest.mark.asyncio(loop_scope="module")

@@ -269,4 +269,6 @@ def describe_seen(found: PlanResult) -> str:
     text = f"Recorded: {describe_share(sum(shares) / max(1, len(shares)))} of the time."
     if found.blind_text or found.is_partial or not found.coverage:
         text += " Too little was seen to say that nobody or nothing was there."
+    if found.uncountable:
+        text += " Many crossed the line undetected: say 'at least'."
     return text

@@ -90,7 +90,7 @@ def format_answer(found: PlanResult) -> tuple[str, list[Event]]:
             plan = replace(found.plan, labels=labels, looks=(), motion=())
             return _answer_none(replace(found, plan=plan)), []
     text, cited = _ANSWERS[found.plan.intent](found)
-    if found.is_partial and found.plan.intent is not Intent.WHICH_CAMERA:
+    if found.is_minimum and found.plan.intent is not Intent.WHICH_CAMERA:
         text = capitalise(text)
     more = []
     if _is_doubted(found, cited):
@@ -103,10 +103,10 @@ def format_answer(found: PlanResult) -> tuple[str, list[Event]]:
         count = count_present(found)
         if found.plan.intent is Intent.COUNT:
             text = translate("{count} there now. Altogether: {answer}", count=count, answer=text)
-            text = _at_least(text, is_exact=not found.is_partial)
+            text = _at_least(text, is_exact=not found.is_minimum)
         elif count:
             more.append(translate("{count} still there.", count=count))
-        elif not found.is_partial:
+        elif not found.is_minimum:
             more.append(translate("None was seen in the last half minute."))
     if found.plan.is_uncertain and found.plan.intent is Intent.WHICH_CAMERA:
         text = translate("Perhaps {cameras}", cameras=text)
@@ -143,7 +143,7 @@ def _with_missing(found: PlanResult, *parts: str) -> str:
 
 
 def _answer_none(found: PlanResult) -> str:
-    if found.is_partial:
+    if found.is_minimum:
         return translate("I can't tell.")
     if found.is_unrecorded and not found.events:
         return found.blind_text
@@ -189,7 +189,7 @@ def _answer_count(found: PlanResult) -> tuple[str, list[Event]]:
     many = len(found.events)
     count, is_exact = describe_matches(found, many), found.has_all and found.is_complete
     note = repeat_note(found) if many > 1 else ""
-    is_exact |= found.is_partial  # `count` says "at least" already
+    is_exact |= found.is_minimum  # `count` says "at least" already
     if note and not is_exact:  # with repeats, the number is no lower bound
         count = translate("{amount}, as far as I could check", amount=count)
     else:
@@ -235,7 +235,7 @@ def _answer_any(found: PlanResult) -> tuple[str, list[Event]]:
     if plan.together:
         text = translate("Perhaps. {answer} I can't tell whether they were together.", answer=text)
     # A sign that does not change is not read again.
-    elif is_gone and plan.class_names != ("text",) and not found.is_partial:
+    elif is_gone and plan.class_names != ("text",) and not found.is_minimum:
         text = translate("None now. Earlier: {answer}", answer=text)
         text = text if _ends_unseen(found) else mark_verdict("no", text)
         text = translate("Perhaps {answer!l}", answer=text) if plan.is_uncertain else text
@@ -256,10 +256,10 @@ def _describe_each_class(found: PlanResult) -> str:
         labels = stored_labels([kind])
         many = sum(each.label in labels for each in found.events)
         things = name_class(kind, many)
-        if many or not found.is_partial:
+        if many or not found.is_minimum:
             parts.append(f"{many} {things}" if many else translate("no {things}", things=things))
     counts = add_limits(join_words(parts), found.plan)
-    if found.is_partial:
+    if found.is_minimum:
         counts = translate("at least {amount}", amount=counts)
     return translate("There were {counts}{where}{when}.", counts=counts, **describe_scope(found))
 
@@ -281,7 +281,7 @@ def _describe_presence(found: PlanResult) -> str:
         range=format_range(first.start_us, last.end_us),
     )
     count = _count_sightings(many)
-    if found.is_partial:
+    if found.is_minimum:
         count = translate("at least {amount}", amount=count)
     notes = "; ".join(filter(None, [count, repeat_clause(found)]))
     return f"{text}." if many == 1 else f"{text} ({notes})."
@@ -375,7 +375,7 @@ def _answer_how_long(found: PlanResult) -> tuple[str, list[Event]]:
     )
     others = [each for each in found.events if each.id != longest.id]
     return _with_missing(
-        found, _at_least(text, is_exact=not (is_text or found.is_partial)), note
+        found, _at_least(text, is_exact=not (is_text or found.is_minimum)), note
     ), [longest, *others]
 
 
@@ -431,7 +431,7 @@ def _answer_find(found: PlanResult) -> tuple[str, list[Event]]:
     events = list(found.events) if from_us is None else sort_by_time(found.events, from_us)
     shown = events[: min(found.plan.limit or MAX_CITATIONS, MAX_CITATIONS)]
     matches = _at_least(
-        describe_matches(found, len(events)), is_exact=found.has_all or found.is_partial
+        describe_matches(found, len(events)), is_exact=found.has_all or found.is_minimum
     )
     part = translate(
         "The newest {count}:" if from_us is None else "The first {count}:", count=len(shown)

@@ -243,7 +243,7 @@ def describe_matches(found: PlanResult, many: int) -> str:
     text = translate(
         "{count} {things}{where}{when}", count=many, things=things, **describe_scope(found)
     )
-    if found.is_partial:
+    if found.is_minimum:
         text = translate("at least {amount}", amount=text)
     return NounPhrase(text, things.form)
 
