@@ -41,6 +41,7 @@ class OnnxDetector:
     """
 
     def __init__(self, model: Model, accelerator: Accelerator = "cpu") -> None:
+        self.reference = model.manifest.reference
         self._family = ONNX_RUNTIMES[model.manifest.runtime]
         _, _, self.height, self.width = model.manifest.input
         self._columns, self._labels = reported_classes(model.manifest)

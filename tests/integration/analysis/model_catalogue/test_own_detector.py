@@ -65,7 +65,9 @@ LAYOUTS = {
 def test_layout_is_recognised_and_decoded(recognise, layout):
     model = recognise(LAYOUTS[layout])
     assert model.manifest.runtime == f"onnx-{layout.partition(':')[0]}"
-    [found] = make_detector(model).detect(np.zeros((SIDE, SIDE, 3), np.uint8), 1.0, 7)
+    detector = make_detector(model)
+    assert detector.reference == model.manifest.reference  # events name it
+    [found] = detector.detect(np.zeros((SIDE, SIDE, 3), np.uint8), 1.0, 7)
     assert (found.label, found.at_us) == ("person", 7)
     assert found.score > 0.89
     assert found.box == pytest.approx((0, 0.12, 0.64, 0.87), abs=1e-4)
