@@ -90,7 +90,8 @@ async def test_corrected_poster_stays_one_event_and_a_visitor_stays_a_person(api
 
 async def test_least_size_leaves_out_the_poster_as_its_preview_says(api):
     [poster, man] = await Analyst(api).analyse(0, 1, 4)
-    sizes = [each["box"][2] * each["box"][3] for each in (poster, man)]
+    events = [ok(await api.admin().get(f"/v1/events/{each['id']}")) for each in (poster, man)]
+    sizes = [max(e["box"][2] * e["box"][3] for e in each["sights"]) for each in events]
     limit = {"min_area": f"person={sum(sizes) / 2}"}
     preview = ok(await api.admin().get("/v1/cameras/gate/filter-preview", params=limit))
     assert (preview["checked"], [e["id"] for e in preview["left_out"]]) == (2, [poster["id"]])

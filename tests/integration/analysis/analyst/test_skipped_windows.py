@@ -20,10 +20,10 @@ from kilocam.events import (
     EventFilter,
     EventQueries,
     WindowWriter,
+    window_pictures,
 )
 from kilocam.events.kinds.analysis_results import SkippedWindow, SkipReason
 from kilocam.events.reports.timeline.event_timeline import EventTimeline
-from kilocam.events.store import window_pictures
 from kilocam.events.store.partition_maintenance import PartitionMaintenance
 from kilocam.recording.log import Archive
 
