@@ -91,7 +91,6 @@ def losses(old: Json, new: Json) -> Iterator[str]:
 
 def includes(wide: Collection[str], narrow: Collection[str]) -> bool:
     """Whether every value of the types `narrow` is one of the types `wide`."""
-    wide = [*wide, "string"] if "text" in wide else wide  # the name that click gives it
     wider = {"integer": "number", "=": "string"}
     return bool(wide) and all(
         kind in wide or wider.get(kind[:1] if kind[:1] == "=" else kind) in wide or "any" in wide

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import click
 
-from kilocam.analysis.model_catalogue.entries import CATALOGUE
+from kilocam.analysis.model_catalogue.entries import CATALOGUE, CatalogueEntry
 from kilocam.analysis.model_catalogue.installer import ModelInstaller, add_detector
 from kilocam.analysis.model_catalogue.status import catalogue_status, entry_status, folder_entries
 from kilocam.analysis.models.manifest import SPEECH_MODELS, cache_directory
@@ -23,6 +23,12 @@ from kilocam.events.kinds.model_states import (
 )
 
 _FORMER_NAMES = {each.replaces: each.name for each in CATALOGUE.values() if each.replaces}
+_name = click.argument(
+    "name",
+    type=click.Choice([*CATALOGUE, *_FORMER_NAMES], case_sensitive=False),
+    metavar="NAME",
+    callback=lambda _context, _parameter, name: _FORMER_NAMES.get(name, name),
+)
 _cache = click.option(
     "--cache",
     type=click.Path(file_okay=False, path_type=Path),
@@ -55,12 +61,7 @@ def list_models(*, cache: Path | None, as_json: bool) -> None:
 
 
 @models.command(epilog="\b\nExample:\n  kilocam models add siglip2-base")
-@click.argument(
-    "name",
-    type=click.Choice([*CATALOGUE, *_FORMER_NAMES], case_sensitive=False),
-    metavar="NAME",
-    callback=lambda _context, _parameter, name: _FORMER_NAMES.get(name, name),
-)
+@_name
 @click.option(
     "--from",
     "source",
@@ -124,18 +125,32 @@ def add_own_detector(
 
 
 @models.command(epilog="\b\nExample:\n  kilocam models remove detr-resnet-50")
-@click.argument("name")
+@_name
 @_cache
 @json_option
 def remove(*, name: str, cache: Path | None, as_json: bool) -> None:
     """Delete a model, or stop its installation and delete what was downloaded."""
+    _remove(CATALOGUE[name], _directory(cache), as_json=as_json)
+
+
+@models.command("remove-detector", epilog="\b\nExample:\n  kilocam models remove-detector yolo11m")
+@click.argument("name")
+@_cache
+@json_option
+def remove_own_detector(*, name: str, cache: Path | None, as_json: bool) -> None:
+    """Delete a detector that you have added from a file."""
     directory = _directory(cache)
-    entries, name = folder_entries(directory), _FORMER_NAMES.get(name.lower(), name.lower())
-    if (entry := entries.get(name)) is None:
-        raise click.BadParameter(f"{name!r} is not one of {', '.join(entries)}", param_hint="NAME")
+    entry = folder_entries(directory).get(name.lower())
+    if entry is None or entry.name in CATALOGUE:
+        problem = f"{name!r} is not a detector of your own; see `kilocam models list`"
+        raise click.BadParameter(problem, param_hint="NAME")
+    _remove(entry, directory, as_json=as_json)
+
+
+def _remove(entry: CatalogueEntry, directory: Path, *, as_json: bool) -> None:
     with ProgressLine() as progress:
         was_there = ModelInstaller(entry, directory, progress.show).remove()
-    line = f"{name}: {'removed from' if was_there else 'not in'} {directory}"
+    line = f"{entry.name}: {'removed from' if was_there else 'not in'} {directory}"
     click.echo(json.dumps(_as_json(entry_status(entry, directory)), indent=2) if as_json else line)
 
 

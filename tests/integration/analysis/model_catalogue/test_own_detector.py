@@ -160,7 +160,8 @@ def test_real_yolox_is_added_listed_and_removed(tmp_path):
     assert 'detector = "my-yolox"' in run("add-detector", str(tmp_path / "My YOLOX.onnx"))
     listed = json.loads(run("list", "--json"))["items"][-1]
     assert (listed["name"], listed["state"], listed["is_own"]) == ("my-yolox", "installed", True)
-    assert "removed" in run("remove", "my-yolox")
+    assert "removed" in run("remove-detector", "my-yolox")
     assert "my-yolox" not in run("list")
     assert "not in" in run("remove", YOLOX_MODEL.upper())
-    assert CliRunner().invoke(models, ["remove", "..", "--cache", str(tmp_path)]).exit_code == 2
+    for refused in (["remove", ".."], ["remove-detector", ".."], ["remove-detector", YOLOX_MODEL]):
+        assert CliRunner().invoke(models, [*refused, "--cache", str(tmp_path)]).exit_code == 2
