@@ -82,13 +82,6 @@ def contains(polygon: Sequence[Point], point: Point) -> bool:
     return inside
 
 
-def line_touches_box(line: Segment, box: Box) -> bool:
-    """Whether a line segment has a point in common with a box."""
-    x, y, w, h = box
-    corners = ((x, y), (x + w, y), (x + w, y + h), (x, y + h))
-    return contains(corners, line[0]) or any(segments_touch(*line, *e) for e in edges(corners))
-
-
 def segments_touch(a: Point, b: Point, c: Point, d: Point) -> bool:
     """Whether the line segments ab and cd have a point in common."""
     c_side, d_side = side_of_line(a, b, c), side_of_line(a, b, d)

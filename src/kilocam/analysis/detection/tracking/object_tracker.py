@@ -48,7 +48,7 @@ from kilocam.core.types.geometry import (
     Segment,
     enclosing_box,
     iou,
-    line_touches_box,
+    overlaps,
 )
 from kilocam.core.types.object_classes import label_precision
 from kilocam.events.kinds.analysed_pictures import JudgedBox, Verdict
@@ -180,8 +180,7 @@ class Tracker:
         """Whether a moving object will soon have left its place, or be at a counting line."""
         ways = [(t.predicted(at_us), t.predicted(at_us + SOON_US)) for t in self._moving(at_us)]
         return any(
-            not iou(now, soon)
-            or any(line_touches_box(e, enclosing_box((now, soon))) for e in lines)
+            not iou(now, soon) or any(overlaps(e, enclosing_box((now, soon))) for e in lines)
             for now, soon in ways
         )
 
