@@ -72,7 +72,10 @@ def test_cameras_are_listed_and_their_footage_plays(region):
     region.north.wait_footage(10)  # the whole span, and a key frame before it
     span = between(5, 2)
     assert whole(user.get(f"{CAMERA}/footage?{span}"))["ranges"]
-    playlist = user.get(f"{CAMERA}/hls/index.m3u8?{span}").raise_for_status()
+    # A playlist lists a segment only after its end, which can be up to 6 s after the span's start.
+    listed = f"{CAMERA}/hls/index.m3u8?{span}"
+    wait_until(lambda: user.get(listed).status_code != 404, 60, "a whole segment", every_s=POLL_S)
+    playlist = user.get(listed).raise_for_status()
     segment = next(line for line in playlist.text.splitlines() if line and line[0] != "#")
     assert b"mdat" in user.get(urljoin(str(playlist.url), segment)).content
     assert b"ftyp" in user.get(f"{CAMERA}/clip.mp4?{span}").content[:16]
