@@ -21,7 +21,9 @@ from testlib.requirements import find_chromium, require
 CHROMIUM_ARGUMENTS = [
     "--no-sandbox", "--disable-gpu", "--disable-background-networking",
     "--disable-component-update", "--no-first-run", "--disable-sync",
+    "--accept-lang=en-GB",
 ]  # fmt: skip
+"""The page writes times by the browser's locale. This has 24 hours; a context may name another."""
 LEAN_ARGUMENTS = [
     "--js-flags=--no-turbofan --no-maglev --single-threaded-gc --min-semi-space-size=32",
     "--in-process-gpu",

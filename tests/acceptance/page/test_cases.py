@@ -58,7 +58,7 @@ def test_case_is_handed_over_with_date_sender_and_report(join, system, tmp_path)
         maria.page.get_by_role("link", name="Download", exact=True).click()
     assert zipfile.is_zipfile(own.value.path())
     maria.click("Close")
-    police.sees(f"Sent by Maria · {day.day} {day:%b}")
+    police.sees(f"Sent by Maria · {day:%a}, {day.day} {day:%b}")
     expect(police.page.get_by_role("article")).to_contain_text(str(day.year))
     police.check("shared")
     assert police.page.evaluate(WIDER) == []

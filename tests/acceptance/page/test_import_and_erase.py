@@ -157,7 +157,7 @@ def erase_time_of_a_case(owner):
     owner.check("erase-result")
     owner.click("Done")
     expect(page.get_by_test_id("gaps")).to_contain_text("erased")
-    owner.sees("Erased: 2021-03-04 10:00:08")
+    owner.sees("4 Mar 2021, 10:00:08")
     owner.check("erase-gap")
 
 

@@ -44,8 +44,10 @@ def opened(chromium: Browser) -> Iterator[Open]:
     """Opens the page in a browser of one zone, with cameras in another."""
     contexts = []
 
-    def opened(browser: str, site: str, path: str, **answers: object) -> Page:
-        context = chromium.new_context(timezone_id=browser, locale="en-US")
+    def opened(
+        browser: str, site: str, path: str, locale: str = "en-GB", **answers: object
+    ) -> Page:
+        context = chromium.new_context(timezone_id=browser, locale=locale)
         contexts.append(context)
         camera = {"id": "gate", "status": {"state": "recording", "reason": "", "since": None}}
         known: dict[str, object] = {
@@ -82,20 +84,25 @@ def opened(chromium: Browser) -> Iterator[Open]:
         context.close()
 
 
+def test_american_browser_gets_twelve_hours(opened: Open) -> None:
+    page = opened("UTC", "UTC", "#/camera/gate?at=2026-03-29T15:04:00Z", "en-US")
+    expect(page.get_by_test_id("moment")).to_have_text(re.compile(r"Mar 29.* 3:0\d:\d\d\sPM"))
+
+
 def test_page_shows_times_of_the_site_and_names_its_zone(opened: Open) -> None:
     """In the night in which Berlin's clocks are put back, between 2 and 3."""
     found = [event(2, "2026-10-25T01:30:00Z"), event(1, "2026-10-25T00:30:00Z")]
     page = opened("America/New_York", "Europe/Berlin", SIMILAR, **similar(*found))
     expect(page.get_by_test_id("zone")).to_have_text("Berlin time")
     cards = page.get_by_test_id("event")
-    expect(cards.nth(0)).to_contain_text(re.compile(r"Oct 25.*, 02:30 CET"))
-    expect(cards.nth(1)).to_contain_text(re.compile(r"Oct 25.*, 02:30 CEST"))
+    expect(cards.nth(0)).to_contain_text(re.compile(r"25 Oct.*, 02:30 CET"))
+    expect(cards.nth(1)).to_contain_text(re.compile(r"25 Oct.*, 02:30 CEST"))
     page.goto(f"{SITE}/#/camera/gate?at=2026-03-29T00:59:30Z")  # half a minute before they go on
     page.get_by_role("button", name="Pause").click()
     expect(page.get_by_test_id("moment")).to_contain_text("01:59:30 CET")
     page.keyboard.press("Shift+ArrowRight")
     expect(page.get_by_test_id("moment")).to_contain_text("03:00:30 CEST")
-    expect(page.get_by_test_id("moment")).to_contain_text("Sun, Mar 29")
+    expect(page.get_by_test_id("moment")).to_contain_text("29 Mar")
 
 
 def test_settings_show_the_version_of_the_server_on_a_phone(opened: Open) -> None:
@@ -110,8 +117,8 @@ def test_times_name_their_zone_only_if_they_occur_twice(opened: Open) -> None:
     found = [event(2, "2026-10-25T01:30:00Z"), event(1, "2026-10-24T21:30:00Z")]
     page = opened("Europe/Berlin", "Europe/Berlin", SIMILAR, **similar(*found))
     cards = page.get_by_test_id("event")
-    expect(cards.nth(0).locator("footer")).to_contain_text(re.compile(r"Oct 25.*, 02:30 CET"))
-    expect(cards.nth(1).locator("footer a")).to_have_text(re.compile(r"Oct 24.*, 23:30 · gate$"))
+    expect(cards.nth(0).locator("footer")).to_contain_text(re.compile(r"25 Oct.*, 02:30 CET"))
+    expect(cards.nth(1).locator("footer a")).to_have_text(re.compile(r"24 Oct.*, 23:30 · gate$"))
     expect(page.get_by_test_id("zone")).to_have_count(0)
 
 
@@ -198,7 +205,7 @@ def test_user_can_choose_the_own_clock(opened: Open) -> None:
     with page.expect_event("load"):
         page.get_by_role("button", name="Apply").click()
     page.goto(f"{SITE}/{SIMILAR}")
-    expect(page.get_by_test_id("event")).to_contain_text(re.compile(r"Oct 20.*, 08:00"))
+    expect(page.get_by_test_id("event")).to_contain_text(re.compile(r"20 Oct.*, 08:00"))
     for words, path in (("person after 7:05", "search"), ("was anyone here at 7?", "ask")):
         with page.expect_request(f"**/v1/{path}") as sent:
             page.get_by_role("searchbox").fill(words)

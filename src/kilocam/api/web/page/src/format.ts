@@ -1,5 +1,5 @@
 // How states, causes and times read to people.
-import { language, t } from "./i18n";
+import { HAS_12_HOURS, language, locale, t } from "./i18n";
 
 export const humanise = (name: string): string => name.replaceAll("_", " ");
 
@@ -96,8 +96,34 @@ const ahead = (time: number, zone = site): number =>
 /** When the site's clock shows a time, given as `shown` gives it. */
 const whenShown = (local: number): number => local - ahead(local - ahead(local));
 
-export const formatClock = (time: number): string => new Date(shown(time)).toISOString().slice(11, 19);
+export const CLOCK_PARTS = {
+  hour: HAS_12_HOURS ? "numeric" : "2-digit",
+  minute: "2-digit",
+  hourCycle: HAS_12_HOURS ? "h12" : "h23",
+} as const;
+export const DATE_PARTS = { weekday: "short", day: "numeric", month: "short" } as const;
 
+/** Writes a time that `shown` has given. A format is made at its first use, which takes long. */
+function writer(parts: Intl.DateTimeFormatOptions): (local: number) => string {
+  let format: Intl.DateTimeFormat;
+  return (local) => (format ??= new Intl.DateTimeFormat(locale, { ...parts, timeZone: "UTC" })).format(local);
+}
+const writeMinute = writer(CLOCK_PARTS);
+const writeSecond = writer({ ...CLOCK_PARTS, second: "2-digit" });
+const writeTenth = writer({ ...CLOCK_PARTS, second: "2-digit", fractionalSecondDigits: 1 });
+const writeDate = writer(DATE_PARTS);
+const writeDateWithYear = writer({ ...DATE_PARTS, year: "numeric" });
+
+/** `15:31`, or `3:31 PM`. */
+export const formatMinute = (time: number): string => writeMinute(shown(time));
+export const formatClock = (time: number): string => writeSecond(shown(time));
+export const formatTenth = (time: number): string => writeTenth(shown(time) + (time % SECOND_MS));
+
+/** A time of day of the API, such as `20:00`. Other text stays as it is. */
+export const formatTimeOfDay = (text: string): string =>
+  /^([01]\d|2[0-3]):[0-5]\d$/.test(text) ? writeMinute(Date.parse(`1970-01-01T${text}Z`)) : text;
+
+/** `2026-12-28`: for addresses, fields and comparisons. People read `formatDate`. */
 export const formatDay = (time: number): string => new Date(shown(time)).toISOString().slice(0, 10);
 
 /** When the site's day began that a moment lies in. */
@@ -151,11 +177,11 @@ export const siteTimeLabel = (): string => (differsFromBrowser(site) ? zoneLabel
 /** `Tokyo time, now 21:05`: for a field, so that a wrong zone shows. */
 export const describeClock = (zone = site): string =>
   isKnown(zone)
-    ? t("{0}, now {1}", zoneLabel(zone), new Date(shown(Date.now(), zone)).toISOString().slice(11, 16))
+    ? t("{0}, now {1}", zoneLabel(zone), writeMinute(shown(Date.now(), zone)))
     : zoneLabel(zone);
 
 const short = (time: number): string =>
-  formatDay(time) === formatDay(Date.now()) ? formatClock(time) : `${formatDay(time)} ${formatClock(time)}`;
+  formatDay(time) === formatDay(Date.now()) ? formatClock(time) : `${nameDay(time)}, ${formatClock(time)}`;
 
 const withZone = (text: string, time: number): string => `${text} ${zoneName(time)}`.trim();
 
@@ -174,20 +200,15 @@ const relativeDays = new Intl.RelativeTimeFormat(language, { numeric: "auto" });
 /** `today`, `yesterday`, or the date. */
 function nameDay(time: number): string {
   const days = Math.floor(shown(time) / DAY_MS) - Math.floor(shown(Date.now()) / DAY_MS);
-  if (days !== 0 && days !== -1) return formatDay(time);
-  return relativeDays.format(days, "day");
+  if (days === 0 || days === -1) return relativeDays.format(days, "day");
+  const isThisYear = formatDay(time).slice(0, 4) === formatDay(Date.now()).slice(0, 4);
+  return (isThisYear ? writeDate : writeDateWithYear)(shown(time));
 }
-
-export const formatMinute = (time: number): string => formatClock(time).slice(0, 5);
 
 /** `Today`, `Yesterday` or `Mon 28 Dec`, in another year with that year. */
 export function formatDate(time: number): string {
   const name = nameDay(time);
-  if (name !== formatDay(time)) return name[0]!.toUpperCase() + name.slice(1);
-  const locale = navigator.languages.find((tag) => /^\w\w-\w\w$/.test(tag) && tag.startsWith(language));
-  const year = name.slice(0, 4) === formatDay(Date.now()).slice(0, 4) ? undefined : "numeric";
-  const parts = { weekday: "short", day: "numeric", month: "short", year, timeZone: site } as const;
-  return new Date(time).toLocaleDateString(locale ?? language, parts);
+  return name[0]!.toUpperCase() + name.slice(1);
 }
 
 /** `Today, 15:31`. */
@@ -197,9 +218,9 @@ export const formatWhen = (time: number): string => withZone(`${formatDate(time)
 export function formatPeriod(from: number, to: number): string {
   const range = (first: string, last: string) => (first === last ? first : t("{0} to {1}", first, last));
   if (from === midnight(from) && to === midnight(to)) return range(nameDay(from), nameDay(to - 1));
-  const clock = (time: number) => formatClock(time).slice(0, 5);
-  if (formatDay(from) === formatDay(to)) return withZone(`${nameDay(from)} ${range(clock(from), clock(to))}`, to);
-  return withZone(range(`${nameDay(from)} ${clock(from)}`, `${nameDay(to)} ${clock(to)}`), to);
+  const [first, last] = [formatMinute(from), formatMinute(to)];
+  if (formatDay(from) === formatDay(to)) return withZone(`${nameDay(from)} ${range(first, last)}`, to);
+  return withZone(range(`${nameDay(from)} ${first}`, `${nameDay(to)} ${last}`), to);
 }
 
 /** The server's words with its times as the site's clock has them. */
@@ -233,7 +254,7 @@ export function formatBytes(bytes: number): string {
 }
 
 /** The value of a `datetime-local` field. */
-export const toInput = (time: number): string => `${formatDay(time)}T${formatClock(time)}`;
+export const toInput = (time: number): string => new Date(shown(time)).toISOString().slice(0, 19);
 
 /** The moment of such a value; of a time that clocks show twice, the one on the side of `near`. */
 export function fromInput(value: string, near: number): number {

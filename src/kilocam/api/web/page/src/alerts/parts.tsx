@@ -9,7 +9,7 @@ import { DrawnRule, useDrawnRules } from "./places";
 import { FACES, PARCEL_STATES, soundName } from "../events/recognised";
 import { NameFields, SoundFields, StateFields } from "./recognisedFields";
 import { titleOf } from "../health/problemText";
-import { cameraZone, formatSeconds, listed, zoneLabel } from "../format";
+import { cameraZone, formatSeconds, formatTimeOfDay, listed, zoneLabel } from "../format";
 import { ClassFamily, classFamily } from "../ui/classes";
 import { describeTimes } from "../ui/week";
 import { titleZone, useZoneTitle } from "../rules/useZoneTitle";
@@ -254,7 +254,7 @@ export const PARTS: Part[] = [
     Fields: fields.AbsenceFields,
     say: (sentence, { absence }) =>
       absence!.by
-        ? t("Not seen from {1} to {2}: {0}", sentence, absence!.since ?? "00:00", absence!.by)
+        ? t("Not seen from {1} to {2}: {0}", sentence, formatTimeOfDay(absence!.since ?? "00:00"), formatTimeOfDay(absence!.by))
         : t("Not seen for {1}: {0}", sentence, formatSeconds(absence!.for_s ?? 0)),
   },
   {

@@ -72,7 +72,7 @@ export function HourBars({ hours, series, filters, silent }: Charted) {
           {series.map(({ name, colour, count }) => (
             <div key={name} style={{ height: `${(100 * count(hour)) / top}%`, backgroundColor: colour }} />
           ))}
-          <small aria-hidden="true">{names[at]!.slice(0, 2)}</small>
+          <small aria-hidden="true">{/\d+/.exec(names[at]!)?.[0]}</small>
           <HourFacts name={names[at]!} {...{ hour, series, silent }} />
         </a>
       ))}

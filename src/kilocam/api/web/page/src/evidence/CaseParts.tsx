@@ -2,18 +2,16 @@
 import { Download, ShieldCheck } from "lucide-preact";
 import { IconButton } from "../ui/IconButton";
 import { KeptClipOut } from "../operations";
-import { formatBytes, shownZone } from "../format";
-import { language, t } from "../i18n";
+import { CLOCK_PARTS, DATE_PARTS, formatBytes, shownZone } from "../format";
+import { locale, t } from "../i18n";
 import "./cases.css";
 
 /** Evidence is read later and elsewhere, so its times always have year and zone. */
 export function formatInFull(from: string, to?: string): string {
-  const format = new Intl.DateTimeFormat(language === "en" ? "en-GB" : language, {
-    day: "numeric",
-    month: "short",
+  const format = new Intl.DateTimeFormat(locale, {
+    ...DATE_PARTS,
+    ...CLOCK_PARTS,
     year: "numeric",
-    hour: "2-digit",
-    minute: "2-digit",
     second: to ? "2-digit" : undefined,
     timeZone: shownZone(),
     timeZoneName: "short",

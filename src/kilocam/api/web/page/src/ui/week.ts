@@ -1,5 +1,6 @@
 // Ranges of hours in a week: their two forms in the API, their words, and their place in a drawing.
 import { ActiveHours, WeeklyRange, WeeklySchedule } from "../operations";
+import { formatTimeOfDay } from "../format";
 import { language, t } from "../i18n";
 
 export type Range = Required<WeeklyRange>;
@@ -27,7 +28,7 @@ function describeRange({ start, end, days }: Range): string {
   const isRun = days.length > 2 && Math.max(...days) - Math.min(...days) === days.length - 1;
   return [
     !isDaily && (isRun ? `${names[0]}–${names.at(-1)}` : names.join(", ")),
-    (start !== end || (!isDaily && start !== "00:00")) && t("{0} to {1}", SUN[start] ?? start, SUN[end] ?? end),
+    (start !== end || (!isDaily && start !== "00:00")) && t("{0} to {1}", SUN[start] ?? formatTimeOfDay(start), SUN[end] ?? formatTimeOfDay(end)),
   ]
     .filter(Boolean)
     .join(" ");

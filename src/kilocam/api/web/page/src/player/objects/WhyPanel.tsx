@@ -1,6 +1,6 @@
 // "Why?": which pictures were looked at, what they showed, and why no event opened.
 import { ChevronLeft, ChevronRight, X } from "lucide-preact";
-import { formatClock } from "../../format";
+import { formatTenth } from "../../format";
 import { t } from "../../i18n";
 import { hasOnlyStills } from "../../live/LiveView";
 import { IconButton } from "../../ui/IconButton";
@@ -114,6 +114,6 @@ function Explanation({ player: { playback, footage }, details }: Props) {
 }
 
 function describeTime({ at }: Picture, now: number): string {
-  const time = `${formatClock(at)}.${Math.floor((at % 1000) / 100)}`;
+  const time = formatTenth(at);
   return Math.abs(at - now) < SAME_PICTURE_MS ? t("Picture of {0}", time) : t("Nearest analysed picture: {0}", time);
 }

@@ -1,6 +1,6 @@
 // The strip below the picture. A tap seeks, a drag moves it, wheel and pinch change its span.
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { formatClock, formatDay } from "../../format";
+import { formatClock, formatDate } from "../../format";
 import { t } from "../../i18n";
 import { useCameraName } from "../../session";
 import { useMedia } from "../../ui/useMedia";
@@ -99,7 +99,7 @@ function Strip({ player: { shown, playback, marks, hits }, lanes }: { player: Pl
       aria-valuemin={shown.from}
       aria-valuemax={shown.to}
       aria-valuenow={Math.round(playback.now)}
-      aria-valuetext={`${formatDay(playback.now)} ${formatClock(playback.now)}`}
+      aria-valuetext={`${formatDate(playback.now)}, ${formatClock(playback.now)}`}
       data-testid="timeline"
       data-from={shown.from}
       data-to={shown.to}

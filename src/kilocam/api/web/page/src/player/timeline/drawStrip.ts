@@ -1,13 +1,14 @@
 // Paints the strip: a lane for each camera with footage, gaps, events and hits, and times below.
 import { Footage, Gap, Span } from "../../api";
 import { formatClock, formatDate, formatMinute, fullSteps, midnight } from "../../format";
+import { HAS_12_HOURS } from "../../i18n";
 import { Period } from "../address";
 import { causeOf, isErased, isExpired, isFault } from "./footage";
 import { ListedEvent, Mark, colourOf } from "./timelineEvents";
 import { shareOf } from "./useShownPeriod";
 
 const STEPS_S = [1, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 10_800, 21_600, 43_200, 86_400];
-const LABEL_PX = 70;
+const LABEL_PX = HAS_12_HOURS ? 84 : 70;
 const AXIS_PX = 20;
 const HEAD_PX = 10; // above each bar, for the pins of hits
 const MARK_PX = 5;
