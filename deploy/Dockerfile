@@ -11,8 +11,8 @@ RUN apt-get update \
 ENV PATH=/opt/kilocam/bin:/usr/sbin:/usr/bin:/sbin:/bin PIP_NO_CACHE_DIR=1
 WORKDIR /build
 COPY requirements requirements
-# The clients for Kafka, MQTT and Parquet are extras, which only the lock of the tests has.
-RUN awk '/^[^ ]/ { wanted = /^(aiomqtt|confluent-kafka|paho-mqtt|pyarrow)==/ } wanted' \
+# The clients for Kafka and Parquet are extras, which only the lock of the tests has.
+RUN awk '/^[^ ]/ { wanted = /^(confluent-kafka|pyarrow)==/ } wanted' \
       requirements/test.txt > extras.txt \
  && pip install --quiet --no-deps --require-hashes -r requirements/run.txt -r extras.txt
 COPY pyproject.toml hatch_build.py README.md LICENSE NOTICE ./

@@ -12,7 +12,6 @@ import json
 import re
 import textwrap
 from collections.abc import Iterable, Iterator
-from itertools import pairwise
 from pathlib import Path
 
 import click
@@ -26,6 +25,7 @@ from tools.import_levels import part_of
 from kilocam.api.openapi import OPEN_ENDPOINTS
 from kilocam.cli.main import cli
 from kilocam.core.settings import Settings
+from kilocam.core.settings.forms import key_descriptions
 
 ROOT = Path(__file__).parents[1]
 PAGES = ROOT / "docs/reference"
@@ -77,13 +77,11 @@ def _keys(model: type[BaseModel]) -> Iterator[tuple[str, str, str, str]]:
     for base in reversed(model.__mro__[: model.__mro__.index(BaseModel)]):
         [definition] = ast.parse(textwrap.dedent(inspect.getsource(base))).body
         assert isinstance(definition, ast.ClassDef)
-        for field, note in pairwise(definition.body):
+        for field in definition.body:
             if isinstance(field, ast.AnnAssign) and isinstance(field.target, ast.Name):
                 name = field.target.id
-                text = model.model_fields[name].description
-                if text is None:
-                    assert isinstance(note, ast.Expr), f"describe {model.__name__}.{name}"
-                    text = " ".join(ast.literal_eval(note.value).split())
+                text = model.model_fields[name].description or key_descriptions(base).get(name)
+                assert text, f"describe {model.__name__}.{name}"
                 text, _, default = text.partition(" Default: ")
                 default = default.removesuffix(".") or _default(
                     field.value, model.model_fields[name].default

@@ -163,6 +163,9 @@ class ModelServer:
                 first, *lines = head.split("\r\n")
                 pairs = (line.partition(": ") for line in lines if line)
                 headers = {name.lower(): value for name, _, value in pairs}
+                if first.startswith("GET /v1/models "):
+                    await answers(b'{"data": [{"id": "small"}, {"id": "large"}]}')(writer)
+                    continue
                 body = await reader.readexactly(int(headers["content-length"]))
                 self.asked.append(Asked(first.split(" ")[1], headers, json.loads(body), body))
                 act = self.script[0] if len(self.script) == 1 else self.script.popleft()

@@ -251,14 +251,15 @@ def restore_backup(
                 ErasureList(data.erasures).add(erased)
             _copy_secret(backup.folder / "keys.json", installation.key_file)
             copy_clips(backup.folder / "evidence", data.evidence)
-            _restore_footage(installation, backup)
+            # It reads the restored key file, and the restored settings of the web UI.
+            with_keys = Installation(data, installation.settings, installation.fixed)
+            _restore_footage(with_keys.with_stored_settings(), backup)
         except OSError as error:
             raise KilocamError(
                 f"backup {backup.folder} is not restored ({error.strerror}: {error.filename}): "
                 "free space or make it writable, then restore again with --replace"
             ) from None
         os.sync()
-        with_keys = Installation(data, installation.settings)  # reads the restored key file
         schemas = [schema for each in planned.values() for schema in each.run(with_keys)]
     restored = {HOME, *planned} if embedded else {*planned}
     return RestoreResult(restored=restored, old_folder=before, old_schemas=schemas)

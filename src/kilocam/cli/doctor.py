@@ -6,8 +6,9 @@ import resource
 import shutil
 import time
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from pathlib import Path
-from typing import Never
+from typing import Never, get_args
 
 from kilocam.alerts.outputs import check_outputs
 from kilocam.analysis.detection.default_detector import (
@@ -32,6 +33,12 @@ from kilocam.analysis.workers.worker_pool import PoolOptions, WorkerPool, worker
 from kilocam.cameras.ingest import scanner_name
 from kilocam.cli.check_result import CheckResult
 from kilocam.cli.doctor_health import examine_health
+from kilocam.cli.doctor_network import (
+    examine_mail,
+    examine_oidc,
+    examine_public_url,
+    examine_restream,
+)
 from kilocam.cli.doctor_outputs import examine_outputs
 from kilocam.cli.doctor_shards import examine_shards
 from kilocam.cli.startup import check_cameras, choose_address, listen_address
@@ -42,6 +49,7 @@ from kilocam.core.files import read_text_or_empty
 from kilocam.core.llm import llm_endpoint
 from kilocam.core.machine.kernel_clock import synchronised_time_us
 from kilocam.core.settings import LlmSettings, Settings
+from kilocam.core.settings.forms import FormName
 from kilocam.core.types.accelerators import Accelerator, with_accelerator
 from kilocam.events.kinds.model_states import LARGE_VISION_MODEL
 from kilocam.media.codecs import gstreamer_process
@@ -70,31 +78,49 @@ def run_checks(installation: Installation, http: str | None = None) -> Iterator[
 
         yield examine_link(installation.settings.edge)
     yield from asyncio.run(examine_shards(installation))
-    marks = DiskIdentities(installation.data.storage_marks)
-    for path in installation.footage:
-        yield _disk(path, marks)
-    if installation.settings.storage.cold:
-        from kilocam.cli.doctor_store import examine_store  # loads the S3 client
-
-        yield examine_store(installation.settings.storage)
     yield examine_port(http or own_address(installation), installation.data)
-    analysis = installation.settings.analysis
-    detector = configured_detector(analysis.detector, models_directory())
-    if detector != analysis.detector:
-        text = fallback_notice(missing_reason(models_directory()))
-        yield CheckResult(name="default detector", ok=True, text=text)
-    yield from examine_models(
-        models_directory(), detector, analysis.canary, analysis.likeness, analysis.accelerator
-    )
-    speech = SpeechModelChoice(models_directory(), analysis.speech_model)
-    yield examine_speech(speech, installation.settings.site.language)
-    yield examine_llm(installation.settings.llm)
-    yield examine_answers(installation.settings.llm)
-    yield from examine_model(installation.settings.llm)
+    yield from examine_model_files(models_directory())
+    for form in get_args(FormName):
+        yield from examine_form(form, installation)
     yield examine_gstreamer(installation.settings)
     yield CheckResult(name="packet scanner", ok=True, text=scanner_name())
     yield examine_decoders(asyncio.run(try_devices()))
     yield _program("ffmpeg", "only `kilocam bench record` needs it", "apt-get install ffmpeg")
+
+
+def examine_form(form: FormName, installation: Installation) -> Iterator[CheckResult]:
+    """The checks behind "Test" in a form of the web UI; none for what is switched off."""
+    settings, models = installation.settings, models_directory()
+    analysis = settings.analysis
+    match form:
+        case "llm":
+            yield from (examine_llm(settings.llm), examine_answers(settings.llm))
+            yield from examine_model(settings.llm)
+        case "mail":
+            yield from examine_mail(settings)
+        case "restream":
+            yield from examine_restream(installation)
+        case "folders":
+            marks = DiskIdentities(installation.data.storage_marks)
+            yield from (_disk(path, marks) for path in installation.footage)
+        case "store" if settings.storage.cold:
+            from kilocam.cli.doctor_store import examine_store  # loads the S3 client
+
+            yield examine_store(settings.storage)
+        case "speech":
+            choice = SpeechModelChoice(models, analysis.speech_model)
+            yield examine_speech(choice, settings.site.language)
+        case "detector":
+            if (detector := configured_detector(analysis.detector, models)) != analysis.detector:
+                text = fallback_notice(missing_reason(models))
+                yield CheckResult(name="default detector", ok=True, text=text)
+            yield from examine_models(
+                models, detector, analysis.canary, analysis.likeness, analysis.accelerator
+            )
+        case "address":
+            yield from examine_public_url(installation)
+        case "oidc":
+            yield from examine_oidc(settings.oidc)
 
 
 def examine_cameras(settings: Settings) -> CheckResult:
@@ -169,7 +195,8 @@ def _disk(path: Path, marks: DiskIdentities) -> CheckResult:
             remedy="make it writable, or set storage.path to another directory",
         )
     finally:
-        probe.unlink(missing_ok=True)
+        with suppress(OSError):
+            probe.unlink()
     free = shutil.disk_usage(place).free / 1e9
     return CheckResult(
         name=name,
@@ -206,6 +233,16 @@ def _address(data: DataDir) -> str:
     return read_text_or_empty(data.api_address).strip()
 
 
+def examine_model_files(folder: Path) -> Iterator[CheckResult]:
+    """Check the files of all models."""
+    for known in list_manifests(folder):
+        yield (
+            _check_files(known, folder)
+            if isinstance(known, ModelManifest)
+            else _bad_model("model", known)
+        )
+
+
 def examine_models(
     folder: Path,
     detector: str,
@@ -213,16 +250,10 @@ def examine_models(
     likeness: str = "",
     accelerator: Accelerator = "cpu",
 ) -> Iterator[CheckResult]:
-    """Check the files of all models, and run those that the settings name.
+    """Run the models that the settings name.
 
     Models may contain code of plug-ins, so they run in a worker process as in normal operation.
     """
-    for known in list_manifests(folder):
-        yield (
-            _check_files(known, folder)
-            if isinstance(known, ModelManifest)
-            else _bad_model("model", known)
-        )
     for name, reference, check, kind in (
         ("detector", detector, check_detector, "look"),
         ("canary", canary, check_detector, "look"),

@@ -10,6 +10,7 @@ import threading
 from collections.abc import Callable, Collection, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
+from functools import cached_property
 
 from kilocam.cameras.exchange.assignment_file import declared_camera
 from kilocam.cli.preflight import ROLES_WITH_ENGINES, check_can_start
@@ -22,6 +23,7 @@ from kilocam.core.data_dir import data_dir_error
 from kilocam.core.files import write_atomic
 from kilocam.core.machine.open_file_limit import raise_file_limit
 from kilocam.core.settings import Settings
+from kilocam.core.settings.forms import values_read_by
 from kilocam.fleet import InvalidField, InvalidFleetRequest, check_camera_url
 from kilocam.recording.log import DiskIdentities, prepare_paths
 from kilocam.run.engines.nats import NatsEngine
@@ -30,6 +32,7 @@ from kilocam.run.installation.last_time import find_clock_shift, store_time_regu
 from kilocam.run.installation.local_assignments import LocalAssignments
 from kilocam.run.installation.machine_identity import log_names, prepare_to_join
 from kilocam.run.installation.onvif_demand import OnvifDemand
+from kilocam.run.installation.settings_follower import follow_settings
 from kilocam.run.supervisor.child_spec import ChildScaling, ChildSpec, ChildTimeouts, RoleChild
 from kilocam.run.supervisor.logging_setup import output_line, set_up_logging
 from kilocam.run.supervisor.memory_watch import MemoryWatch
@@ -131,7 +134,7 @@ class Startup:
             stages = self._prepare()
             # The log is written by a thread: a supervisor that waits for the reader of its
             # standard error could not restart a recorder.
-            with closing(set_up_logging("up")):
+            with closing(set_up_logging("up", installation.data.run)):
                 asyncio.run(self._supervise(stages, lock))
 
     def _prepare(self) -> list[list[ChildSpec]]:
@@ -145,7 +148,7 @@ class Startup:
             if self._installation.is_shared:
                 prepare_to_join(self._installation)
             self._assign_declared_cameras()
-            return [*_monitor_stages(self._installation), *self._stages()]
+            return self._stages(self._installation)
         except OSError as error:
             raise data_dir_error(self._installation.data.root, error) from error
 
@@ -156,6 +159,7 @@ class Startup:
             in_background(store_time_regularly(self._installation.data.last_time)),
             in_background(MemoryWatch(limit_bytes, analyses="analyst" in self._roles).run()),
             in_background(self._print_when_ready(supervisor)),
+            in_background(follow_settings(self._installation, self._stages, supervisor)),
         ):
             await supervisor.run()
 
@@ -191,14 +195,13 @@ class Startup:
         self._say(sign_in_line(self._installation, url, sys.stdout))
         return url
 
-    def _stages(self) -> list[list[ChildSpec]]:
-        """The stages of the start; recording comes first and needs none of the others."""
-        installation = self._installation
-        engines: list[ChildSpec] = []
-        config = {**installation.to_json(), "nats": self._nats(engines)}
-        postgres = installation.postgres
-        if postgres is not None and ROLES_WITH_ENGINES & set(self._roles):
-            engines.append(postgres.child(installation.data.run / "postgres.log"))
+    def _stages(self, installation: Installation) -> list[list[ChildSpec]]:
+        """The stages of the start; recording comes first and needs none of the others.
+
+        Empty ones stay, so that each keeps its place when settings change.
+        """
+        engines, queue = self._engines
+        config = {**installation.to_json(), "nats": queue}
         recorders = _recorders(installation, config) if "recorder" in self._roles else []
         first = (
             [self._extra_children + engines, recorders]
@@ -206,9 +209,10 @@ class Startup:
             else [recorders, engines]
         )
         stages: list[list[ChildSpec]] = [
+            *_monitor_stages(installation),
             *first,
             *self._machine_stages(config),
-            [_role("keys-0", "keys", config)] if self._exchanges_keys() else [],
+            [_role("keys-0", "keys", config)] if self._exchanges_keys(installation) else [],
             [_role("control-0", "control", config)]
             if "control" in self._roles and not installation.is_shared
             else [],
@@ -227,7 +231,16 @@ class Startup:
             if "edge" in self._roles and installation.settings.edge.centre
             else [],
         ]
-        return [stage for stage in stages if stage]
+        return [[_with_reads(each, installation) for each in stage] for stage in stages]
+
+    @cached_property
+    def _engines(self) -> tuple[list[ChildSpec], dict[str, object] | None]:
+        """The embedded servers, and the address of the queue; the web UI changes neither."""
+        engines: list[ChildSpec] = []
+        queue, postgres = self._nats(engines), self._installation.postgres
+        if postgres is not None and ROLES_WITH_ENGINES & set(self._roles):
+            engines.append(postgres.child(self._installation.data.run / "postgres.log"))
+        return engines, queue
 
     def _machine_stages(self, config: dict[str, object]) -> list[list[ChildSpec]]:
         """The processes of one machine among several; no stage waits for them.
@@ -243,9 +256,8 @@ class Startup:
         limits = ChildTimeouts(stop_s=_MACHINE_STOP_S)
         return [[replace(child, limits=limits)] for child in children]
 
-    def _exchanges_keys(self) -> bool:
+    def _exchanges_keys(self, installation: Installation) -> bool:
         """Whether there are keys of footage, and a database to exchange them with."""
-        installation = self._installation
         has_database = installation.postgres is None or bool(ROLES_WITH_ENGINES & set(self._roles))
         return installation.uses_footage_keys and has_database
 
@@ -333,6 +345,14 @@ def _role(name: str, role: str, config: dict[str, object]) -> RoleChild:
         env={name: os.environ[name] for name in _PASSED_ON if os.environ.get(name)},
         limits=ChildTimeouts(boot_wait_s=boot_wait_s, stop_s=35.0 if role == "api" else 10.0),
     )
+
+
+def _with_reads(child: ChildSpec, installation: Installation) -> ChildSpec:
+    if not isinstance(child, RoleChild) or "settings" not in child.config:
+        return child
+    # A recorder takes a further folder while it runs, so only a removed one restarts it.
+    folders = dict.fromkeys(map(str, installation.footage))
+    return replace(child, reads=values_read_by(child.role, installation.settings) | folders)
 
 
 def _recorders(installation: Installation, config: dict[str, object]) -> list[ChildSpec]:

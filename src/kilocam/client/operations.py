@@ -367,6 +367,12 @@ class ClientOperations:
     def get_storage(self) -> schemas.StorageOut:
         """Get the default retention and the space for footage."""
 
+    @operation("POST", "/v1/frigate-imports")
+    def import_frigate(
+        self, *, file: str, variables: str = ..., dry_run: bool = ...
+    ) -> schemas.FrigateImportOut:
+        """Add the cameras of Frigate's settings file, with zones and retention."""
+
     @operation("GET", "/v1/cameras/{id}/card")
     def get_card(self, *, id: str) -> schemas.CardOut:
         """Get the gaps that were filled from a camera's SD card."""
@@ -1707,6 +1713,61 @@ class ClientOperations:
         self, *, plates: bool | None = ..., routes: bool | None = ...
     ) -> schemas.PrivacyOut:
         """Switch number plates or routes on or off."""
+
+    @operation("GET", "/v1/installation/settings")
+    def get_settings(self) -> schemas.InstallationSettings:
+        """Get the settings that the web UI can change, without secrets."""
+
+    @operation("PATCH", "/v1/installation/settings")
+    def change_settings(
+        self,
+        *,
+        llm: dict[str, Any] = ...,
+        mail: dict[str, Any] = ...,
+        rtsp: dict[str, Any] = ...,
+        storage: dict[str, Any] = ...,
+        analysis: dict[str, Any] = ...,
+        site: dict[str, Any] = ...,
+        http: dict[str, Any] = ...,
+        oidc: dict[str, Any] = ...,
+    ) -> schemas.InstallationSettings:
+        """Change settings; the processes that read them restart."""
+
+    @operation("GET", "/v1/installation/settings/forms")
+    def get_settings_forms(self) -> schemas.SettingsForms:
+        """Get the settings as fields of forms, and the state of the last change."""
+
+    @operation("POST", "/v1/installation/settings/test")
+    def test_settings(
+        self,
+        *,
+        form: Literal[
+            "llm", "mail", "restream", "folders", "store", "speech", "detector", "address", "oidc"
+        ],
+        changes: schemas.InstallationSettings = ...,
+    ) -> schemas.SettingsChecks:
+        """Run the checks of `kilocam doctor` for a form; that for mail sends a message."""
+
+    @operation("POST", "/v1/installation/settings/language-models")
+    def list_language_models(
+        self,
+        *,
+        llm: dict[str, Any] = ...,
+        mail: dict[str, Any] = ...,
+        rtsp: dict[str, Any] = ...,
+        storage: dict[str, Any] = ...,
+        analysis: dict[str, Any] = ...,
+        site: dict[str, Any] = ...,
+        http: dict[str, Any] = ...,
+        oidc: dict[str, Any] = ...,
+    ) -> schemas.LanguageModels:
+        """List the models of a language model server, with unsaved settings."""
+
+    @operation("GET", "/v1/installation/log")
+    def get_log(
+        self, *, level: Literal["INFO", "WARNING", "ERROR"] = ..., text: str = ..., limit: int = ...
+    ) -> schemas.LogLines:
+        """Get the newest lines of this machine's log, without secrets."""
 
     @operation("GET", "/v1/timezone")
     def get_timezone(self) -> schemas.TimeZoneOut:

@@ -748,6 +748,18 @@ class StorageOut(TypedDict):
     free_bytes: int
 
 
+class FrigateRow(TypedDict):
+    id: str
+    result: Literal["added", "changed", "unchanged", "refused", ""]
+    text: str
+    details: NotRequired[list[str]]
+
+
+class FrigateImportOut(TypedDict):
+    rows: list[FrigateRow]
+    left_out: list[str]
+
+
 class CardFillOut(TypedDict):
     start: str
     end: str
@@ -2178,6 +2190,66 @@ class PrivacyOut(TypedDict):
     plates: bool
     routes: bool
     face_cameras: NotRequired[list[str]]
+
+
+class InstallationSettings(TypedDict):
+    llm: NotRequired[dict[str, Any]]
+    mail: NotRequired[dict[str, Any]]
+    rtsp: NotRequired[dict[str, Any]]
+    storage: NotRequired[dict[str, Any]]
+    analysis: NotRequired[dict[str, Any]]
+    site: NotRequired[dict[str, Any]]
+    http: NotRequired[dict[str, Any]]
+    oidc: NotRequired[dict[str, Any]]
+
+
+class SettingField(TypedDict):
+    key: str
+    form: Literal[
+        "llm", "mail", "restream", "folders", "store", "speech", "detector", "address", "oidc"
+    ]
+    kind: Literal["text", "secret", "number", "switch", "list", "table"]
+    description: str
+    choices: list[str]
+    value: Any
+    fixed_by: Literal["file", "environment"] | None
+
+
+class SettingsForms(TypedDict):
+    items: list[SettingField]
+    next_cursor: NotRequired[None]
+    is_applying: bool
+    undone: str
+    is_shared: bool
+
+
+class CheckOut(TypedDict):
+    name: str
+    ok: bool
+    text: str
+    remedy: NotRequired[str]
+
+
+class SettingsChecks(TypedDict):
+    items: list[CheckOut]
+    next_cursor: NotRequired[None]
+
+
+class LanguageModels(TypedDict):
+    items: list[str]
+    next_cursor: NotRequired[None]
+
+
+class LogLine(TypedDict):
+    time: str
+    level: str
+    process: str
+    message: str
+
+
+class LogLines(TypedDict):
+    items: list[LogLine]
+    next_cursor: NotRequired[None]
 
 
 class TimeZoneOut(TypedDict):

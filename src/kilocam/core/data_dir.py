@@ -92,6 +92,11 @@ class DataDir:
         return self.root / "https"
 
     @property
+    def settings(self) -> Path:
+        """The settings that were made in the web UI."""
+        return self.root / "settings.json"
+
+    @property
     def admin_token(self) -> Path:
         """The administrator's API token, mode 600."""
         return self.root / "admin-token"

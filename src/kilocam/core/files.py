@@ -1,8 +1,10 @@
 """Reads small files, and replaces them so that a crash leaves the old content or the new one."""
 
+import fcntl
 import os
 import threading
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 _BLOCK = 4096
@@ -61,6 +63,14 @@ def sync_directory(directory: Path) -> None:
         os.fsync(descriptor)
     finally:
         os.close(descriptor)
+
+
+@contextmanager
+def file_lock(lock: Path) -> Iterator[None]:
+    """Wait until no other process or thread holds this lock file, and hold it."""
+    with os.fdopen(os.open(lock, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600), "rb") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        yield
 
 
 def read_text_or_empty(path: Path) -> str:

@@ -197,7 +197,7 @@ class Principal:
     live_only: bool = False
     """A wall screen, which sees nothing of the past."""
     is_first_administrator: bool = False
-    """The user whom the installation's administrator has invited; see `Caller.manages_models`."""
+    """Invited by the installation's administrator; see `Caller.manages_installation`."""
 
     @property
     def user(self) -> str:

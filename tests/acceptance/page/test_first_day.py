@@ -154,7 +154,7 @@ def finish_first_run(owner):
 
 
 def import_cameras(owner, urls):
-    owner.click("Settings", "Cameras", "Import a list")
+    owner.click("Settings", "Cameras", "Import and export", "Import a list")
     rows = f"Cameras\nName;URL;User;Password\nCafé;{urls[1]};me;p@ss/word\n<b>Office;rtsp://127.0.0.1:9/"
     owner.field("CSV file").set_input_files(
         {"name": "a.csv", "mimeType": "text/csv", "buffer": rows.encode("cp1252")}
@@ -189,7 +189,7 @@ def ask_for_notifications(owner):
 
 
 def invite(owner, colleague):
-    owner.click("People", "Invite a person")
+    owner.click("Users", "Invite a person")
     for camera in ("Shop", "Café"):
         owner.field(camera).check()
     owner.check("invite")

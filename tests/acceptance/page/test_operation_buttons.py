@@ -27,6 +27,7 @@ def test_buttons_show_progress_and_result(opened):  # noqa: F811
 
     run("Send again", {"delivered": 2, "refused": 1}, "Delivered: 2. Refused again: 1.")
     page.goto(f"{SITE}/#/settings/cameras")
+    page.get_by_role("button", name="Import and export").click()
     page.get_by_role("button", name="Import a list").click()
     file = {"name": "a.csv", "mimeType": "text/csv", "buffer": b"name,url"}
     page.get_by_label("CSV file").set_input_files(file)

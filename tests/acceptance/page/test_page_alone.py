@@ -302,6 +302,7 @@ def test_shorter_rule_and_import_ask_before_they_delete_footage(opened: Open) ->
     page.get_by_role("button", name="Save").click()
     expect(page.get_by_role("dialog")).to_contain_text("Nothing was changed")
     page.goto(f"{SITE}/#/settings/cameras")
+    page.get_by_role("button", name="Import and export").click()
     page.get_by_role("button", name="Import a list").click()
     file: Any = {"name": "a.csv", "mimeType": "text/csv", "buffer": b"name,keep"}
     page.get_by_label("CSV file").set_input_files(file)

@@ -102,7 +102,7 @@ def test_address_sorts_the_table_and_opens_a_camera(owner, system):
     check(owner, "camera-table")
     owner.page.goto(f"{system.url}/#/settings/cameras?camera={camera}")
     expect(owner.field("Name")).to_have_value(first)
-    owner.click("Close", "Import a list")
+    owner.click("Close", "Import and export", "Import a list")
     rows = f"name,url\nA,{REFUSED}\nB,{REFUSED}\nC,127.0.0.1".encode()
     owner.field("CSV file").set_input_files(
         {"name": "a.csv", "mimeType": "text/csv", "buffer": rows}

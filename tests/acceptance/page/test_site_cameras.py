@@ -30,6 +30,7 @@ def test_list_goes_to_a_site_and_its_device_shows(opened):  # noqa: F811
         "cameras.csv": {"rows": []},
     }
     page = opened("UTC", "UTC", "#/settings/cameras", session=ADMIN, **answers)
+    page.get_by_role("button", name="Import and export").click()
     page.get_by_role("button", name="Import a list").click()
     page.get_by_role("dialog").get_by_label("Site").select_option("north")
     file = {"name": "a.csv", "mimeType": "text/csv", "buffer": b"name,url"}

@@ -64,6 +64,7 @@ def minutes_ago(minutes):
 def scan_code(desk):
     """Turn HTTPS on, and read the QR code from the screen."""
     desk.click("Settings", "Phone")
+    desk.page.get_by_text("More settings").click()
     desk.submit("Turn HTTPS on", {"Address and port": f"127.0.0.1:{free_port()}"})
     code = Image.open(io.BytesIO(desk.page.get_by_alt_text("QR code").screenshot())).convert("L")
     desk.check("https")

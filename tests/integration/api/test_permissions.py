@@ -36,6 +36,9 @@ TABLE = [
     (set(), None, "list_api_servers drain_api_server resume_api_server"),
     (set(), None, "list_machines drain_machine resume_machine remove_machine"),
     (set(), None, "add_model add_detector remove_model"),
+    (set(), None, "get_settings change_settings get_settings_forms test_settings get_log"),
+    (set(), None, "list_language_models"),
+    (OPERATORS, None, "import_frigate"),
     ({"admin"}, None, "list_model_catalogue"),
     ({"admin"}, None, "set_https"),
     ({"admin"}, None, "preview_event_erasure preview_footage_erasure erase_event erase_footage"),
@@ -113,6 +116,7 @@ VALUES = {
     "erasure": {"id": str(uuid.UUID(int=4)), "camera": "door", "start_us": 0, "end_us": 1},
     "query": "person", "plan": {"intent": "alert", "classes": ["person"]},
     "question": "was anybody here?", "classes": ["person"], "kind": "zone", "mode": "home",
+    "form": "mail", "file": "",
     "version": 1, "listen": "", "key": "", "timezone": "UTC", "machine": str(uuid.UUID(int=1)),
 }  # fmt: skip
 BY_TYPE = {"string": "1", "array": [], "object": {}, "integer": 1, "number": 1, "boolean": False}

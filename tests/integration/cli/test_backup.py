@@ -93,6 +93,21 @@ def test_backup_made_during_writes_restores_every_row_committed_before(place: Pa
         assert ask(there, "select current_user") == ADMIN
 
 
+def test_settings_of_the_web_ui_are_restored_with_their_secrets_and_folders(place: Path) -> None:
+    elsewhere = Settings(database=DatabaseSettings(url="postgresql://u:p@db.invalid/kilocam"))
+    here = installed(place / "here", elsewhere)
+    assert here.keyring
+    stored, second = here.stored_settings, place / "second"
+    stored.change({"llm.api_key": "sk-1", "storage.path": [str(here.data.footage), str(second)]})
+    stored.end_trial(stored.read().on_trial, "")
+    make_backup(here, place / "backup", config=None, footage=False, own_database=False)
+    there = Installation.load(place / "there", elsewhere)
+    restore_backup(there, read_backup(place / "backup"), replace=False)
+    restored = Installation.load(place / "there", elsewhere)
+    assert restored.settings.llm.api_key == "sk-1"
+    assert restored.footage == [place / "there/footage", second]
+
+
 def test_restore_needs_replace_for_existing_data_and_keeps_it(place: Path) -> None:
     elsewhere = Settings(database=DatabaseSettings(url="postgresql://u:p@db.invalid/kilocam"))
     here = installed(place / "here", elsewhere)

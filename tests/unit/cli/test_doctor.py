@@ -16,6 +16,7 @@ from kilocam.cli.doctor import (
     examine_cameras,
     examine_decoders,
     examine_llm,
+    examine_model_files,
     examine_models,
     examine_port,
     own_address,
@@ -120,7 +121,8 @@ def test_doctor_shows_version_and_licence_of_models(tmp_path: Path) -> None:
         (tmp_path / f"{name}.json").write_text(manifest.to_json())
         (tmp_path / f"{name}.onnx").write_bytes(content)
 
-    eye, lens, detector, canary, likeness = examine_models(tmp_path, "eye", "ear@2", "eye")
+    eye, lens = examine_model_files(tmp_path)
+    detector, canary, likeness = examine_models(tmp_path, "eye", "ear@2", "eye")
 
     assert eye.ok
     for fact in ("eye@7", "MIT", "1 class", "here"):
@@ -169,7 +171,7 @@ def test_doctor_shows_the_model_for_questions() -> None:
 
 def test_doctor_reports_a_damaged_manifest(tmp_path: Path) -> None:
     (tmp_path / "eye.json").write_text('{"name": "eye", "version": 5}')
-    one, named = examine_models(tmp_path, "eye")
+    [one], [named] = examine_model_files(tmp_path), examine_models(tmp_path, "eye")
     assert (one.ok, named.ok) == (False, False)
     assert "file is missing" in one.text
     assert one.remedy

@@ -120,7 +120,7 @@ def stages(folder: Path, *beside: ChildSpec) -> list[list[ChildSpec]]:
     up = Startup(
         Installation(data, Settings()), ("127.0.0.1", 0), ROLES, print, extra_children=beside
     )
-    return up._stages()
+    return [stage for stage in up._stages(up._installation) if stage]
 
 
 def test_children_get_the_folder_of_models(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -152,11 +152,13 @@ def test_output_process_starts_only_with_a_configured_output(tmp_path: Path) -> 
         ["control", "streams"],
         print,
     )
-    assert [c.name for stage in up._stages() for c in stage][-1] == "streams-0"
+    assert [c.name for stage in up._stages(up._installation) for c in stage][-1] == "streams-0"
     alone = Startup(
         Installation(data, Settings(stream=[stream])), ("127.0.0.1", 0), ["control"], print
     )
-    assert "streams-0" not in [c.name for stage in alone._stages() for c in stage]
+    assert "streams-0" not in [
+        c.name for stage in alone._stages(alone._installation) for c in stage
+    ]
 
 
 def test_simulated_cameras_start_before_the_recorder(tmp_path: Path) -> None:

@@ -53,8 +53,8 @@ class SmtpMailer:
         self._tls = tls
         self._times = _Times(step_s, taken_s)
 
-    async def send(self, message: EmailMessage) -> tuple[str, ...]:
-        """Send a message; returns the recipients that the server refused.
+    async def send(self, message: EmailMessage | None) -> tuple[str, ...]:
+        """Send a message, or with None only sign in; returns the recipients that were refused.
 
         Raises:
             MailUnconfirmed: the recipients may have got it.
@@ -83,7 +83,7 @@ class SmtpMailer:
             raise MailUnconfirmed(f"{text}; it had the whole message")
         raise MailError(text)
 
-    def _send(self, message: EmailMessage, clients: "list[_Client]") -> tuple[str, ...]:
+    def _send(self, message: EmailMessage | None, clients: "list[_Client]") -> tuple[str, ...]:
         settings = self._settings
         tls = self._tls or create_client_context()
         client = (
@@ -96,7 +96,7 @@ class SmtpMailer:
                 client.starttls(context=tls)
             if settings.user:
                 client.login(settings.user, settings.secret)
-            refused = client.send_message(message)
+            refused = {} if message is None else client.send_message(message)
             with suppress(OSError, smtplib.SMTPException):
                 client.quit()  # an error here does not matter: the message was accepted
         finally:

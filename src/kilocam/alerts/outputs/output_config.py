@@ -17,7 +17,7 @@ _NEEDS = {
     "mqtt": ("aiomqtt", "aiomqtt"),
     "parquet": ("pyarrow", "pyarrow"),
 }
-"""Module and package of each kind; all but httpx2 are optional extras."""
+"""Module and package of each kind; those for Kafka and Parquet are optional extras."""
 RESTRICTABLE_KINDS = ("webhook", "mqtt")
 """They can keep to a tenant's networks. A Kafka broker sends its clients to further addresses."""
 _TOPIC = re.compile(r"[A-Za-z0-9._-]{1,249}")

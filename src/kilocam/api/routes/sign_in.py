@@ -61,6 +61,9 @@ class SessionOut(ApiModel):
         ),
     ]
     version: Annotated[str, Field(description="Version of Kilocam on the answering server.")]
+    manages_installation: Annotated[
+        bool, Field(description="It may change settings, models and machines, and read the log.")
+    ] = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,6 +151,7 @@ class SignInRoutes(RouteSet):
             operated=sorted(caller.principal.operated),
             live_only=caller.principal.live_only,
             version=__version__,
+            manages_installation=caller.manages_installation,
         )
 
     async def _sign_out(self, request: Request) -> Response:

@@ -92,6 +92,11 @@ class RecorderRetention:
         self._checked = CheckedFiles(storage.data.run, storage.paths)
         self._warned_s = self._reported_s = -math.inf
 
+    def use_storage(self, storage: LocalStorage, process: RetentionProcess) -> None:
+        """Take further folders; a process `retention` that runs is replaced."""
+        self._storage, self._process = storage, self._process and process
+        self._checked = CheckedFiles(storage.data.run, storage.paths)
+
     def set_sub_streams(self, cameras: Sequence[AssignedCamera]) -> None:
         """Take which sub streams are recorded, and which are only analysed."""
         two = [camera for camera in cameras if camera.has_two_streams]
@@ -117,9 +122,7 @@ class RecorderRetention:
             ("reporting disk space", self._write_report, _FOLLOW_EVERY_S),
         ]
         if self._process is not None:
-            steps.append(
-                ("thinning footage", partial(self._run_process, self._process), _FOLLOW_EVERY_S)
-            )
+            steps.append(("thinning footage", self._run_process, _FOLLOW_EVERY_S))
             steps.append(("looking for hidden footage", self._report_hidden, _REPORT_EVERY_S))
         async with asyncio.TaskGroup() as group:
             for name, step, every_s in steps:
@@ -199,16 +202,16 @@ class RecorderRetention:
             return True
         return self._checked.has_work(self._storage.erasures.current().erasures, now_us())
 
-    async def _run_process(self, wanted: RetentionProcess) -> None:
+    async def _run_process(self) -> None:
         """Run the process `retention` as long as it is needed."""
-        if not await asyncio.to_thread(self._needs_process):
+        if not (wanted := self._process) or not await asyncio.to_thread(self._needs_process):
             return
         process = await start_process(wanted.command)
         try:
             start = {"parent": os.getpid(), "config": wanted.config()}
             process.stdin.write(json.dumps(start).encode() + b"\n")
             async with in_background(_report_failures(process.stdout)):
-                while await asyncio.to_thread(self._needs_process):
+                while wanted is self._process and await asyncio.to_thread(self._needs_process):
                     if process.returncode is not None:
                         raise KilocamError(f"its process ended with status {process.returncode}")
                     await asyncio.sleep(_FOLLOW_EVERY_S)

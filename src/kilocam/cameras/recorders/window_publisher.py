@@ -87,7 +87,7 @@ class WindowPublisher:
     ) -> None:
         self._cipher = cipher
         self._bus = bus
-        self._paths = paths
+        self.paths = paths
         self._file = file
         self._recorder = recorder
         self._mark = LogPosition(recorder=recorder, sequence=0)
@@ -270,7 +270,7 @@ class WindowPublisher:
         start = max(after, now_us() - MAX_WINDOW_AGE_US)
         position = LogPosition(recorder=self._recorder, sequence=start - _SELECTOR_LEAD_US)
         failed: set[Path] = set()
-        found = _selected(replay(self._paths, position, self._cipher, unreadable=failed), start)
+        found = _selected(replay(self.paths, position, self._cipher, unreadable=failed), start)
         wanted = itertools.takewhile(lambda item: item[1].sequence <= upto, found)
         while batch := await asyncio.to_thread(lambda: list(itertools.islice(wanted, _BATCH))):
             oldest_us = now_us() - MAX_WINDOW_AGE_US

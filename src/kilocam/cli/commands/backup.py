@@ -6,7 +6,6 @@ import click
 
 from kilocam.cli.backup import make_backup
 from kilocam.cli.options import config_option, data_option
-from kilocam.core.data_dir import DataDir
 from kilocam.core.database import HOME, redact_url
 from kilocam.core.settings import load_settings
 from kilocam.run.installation.installation import Installation
@@ -42,7 +41,7 @@ def backup(
     any space, because complete files become hard links.
     """
     settings = load_settings(config)
-    installation = Installation(DataDir(data), settings)
+    installation = Installation.load(data, settings)
     if no_database and not settings.database.url:
         raise click.UsageError("--no-database needs database.url: name the settings with --config")
     if HOME in without_shard:

@@ -11,7 +11,6 @@ from kilocam.cli.options import config_option, data_option, default_option, star
 from kilocam.cli.settings_check import check_settings
 from kilocam.cli.startup import ROLES, Startup, choose_address, listen_address
 from kilocam.core import ConfigError
-from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
 from kilocam.run.installation.installation import Installation
 from kilocam.run.supervisor.child_spec import ChildTimeouts, RoleChild
@@ -54,7 +53,7 @@ def demo(
         _, port = choose_address("127.0.0.1", 0)
         settings = settings.model_copy(update={"camera": demo_cameras(cameras, port)})
         children.append(simulator_child(cameras, port, cache))
-    installation = Installation(DataDir(data), settings)
+    installation = Installation.load(data, settings)
     if file:
         from kilocam.cli.video_import.demo_film import DemoFilm
 

@@ -6,7 +6,6 @@ import click
 
 from kilocam.cli.doctor import run_checks
 from kilocam.cli.options import config_option, data_option
-from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
 from kilocam.run.installation.installation import Installation
 
@@ -24,7 +23,7 @@ def doctor(context: click.Context, *, config: Path | None, data: Path, http: str
     The command says how to fix each problem. It ends with status 1 if there is one.
     """
     wrong = 0
-    for finding in run_checks(Installation(DataDir(data), load_settings(config)), http):
+    for finding in run_checks(Installation.load(data, load_settings(config)), http):
         click.echo(f"{'ok ' if finding.ok else 'BAD'} {finding.name}: {finding.text}")
         if not finding.ok:
             wrong += 1

@@ -23,7 +23,6 @@ from kilocam.core import (
     format_time,
     parse_time,
 )
-from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
 from kilocam.recording.log import (
     Archive,
@@ -65,7 +64,7 @@ def installation(data: Path, config: Path | None) -> Installation:
     """
     if not data.is_dir():
         raise ConfigError(f"data directory {data} does not exist; name it with --data")
-    return Installation(DataDir(data), load_settings(config))
+    return Installation.load(data, load_settings(config))
 
 
 def camera_key(text: str) -> CameraKey:
@@ -241,7 +240,7 @@ def verify(
     checked: set[Path] = set()
     damaged = records = wanted = 0
     results = verify_files(chosen, key, from_us, to_us)
-    if not (files or local) and (storage := load_settings(config).storage).cold:
+    if not (files or local) and (storage := installation(data, config).settings.storage).cold:
         from kilocam.recording.object_store import StoreVerifier
 
         results = chain(results, StoreVerifier.from_settings(storage).run(key, from_us, to_us))

@@ -8,7 +8,6 @@ import click
 
 from kilocam.cli.options import config_option, data_option
 from kilocam.core import ConfigError
-from kilocam.core.data_dir import DataDir
 from kilocam.core.database import ADMIN, redact_url
 from kilocam.core.database.dump_export import export_dump, read_directory
 from kilocam.core.database.dump_import import import_dump
@@ -30,7 +29,7 @@ def move_database(*, config: Path | None, data: Path) -> None:
     The embedded database stays as it is. Without database.url, Kilocam uses it again.
     Further shards stay where they are.
     """
-    installation = Installation(DataDir(data), load_settings(config))
+    installation = Installation.load(data, load_settings(config))
     url, folders = installation.settings.database.url, installation.data
     if not url:
         raise ConfigError("database.url is not set: name the new server in the settings file")

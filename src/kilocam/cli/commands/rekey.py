@@ -6,7 +6,6 @@ import click
 
 from kilocam.cli.options import config_option, data_option
 from kilocam.core import ConfigError
-from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import load_settings
 from kilocam.run.installation.installation import Installation
 from kilocam.run.supervisor.status import running_supervisor
@@ -22,7 +21,7 @@ def rekey(*, config: Path | None, data: Path) -> None:
     addresses of cameras that are not in the settings file again. Further shards accept the key file
     at the next start.
     """
-    installation = Installation(DataDir(data), load_settings(config))
+    installation = Installation.load(data, load_settings(config))
     if installation.settings.database.url:
         raise ConfigError(
             "database.url names an external server, which needs no rekey: restart Kilocam"

@@ -8,7 +8,6 @@ from kilocam.cli.backup import erased_since, read_backup, restore_backup
 from kilocam.cli.options import config_option, data_option
 from kilocam.cli.shard_backup import restore_shard
 from kilocam.core import format_time
-from kilocam.core.data_dir import DataDir
 from kilocam.core.database import HOME, redact_url
 from kilocam.core.settings import load_settings
 from kilocam.run.installation.installation import Installation
@@ -44,7 +43,7 @@ def restore(
     machines for that. The same holds for each shard.
     """
     backup = read_backup(folder)
-    installation = Installation(DataDir(data), load_settings(config))
+    installation = Installation.load(data, load_settings(config))
     url = installation.settings.database.url
     if shard is not None:
         if no_database:

@@ -10,7 +10,6 @@ import click
 from kilocam.cli.operation_progress import watch_operation
 from kilocam.cli.options import config_option, data_option
 from kilocam.core import ConfigError, format_size
-from kilocam.core.data_dir import DataDir
 from kilocam.core.database import SYSTEM, ControlDatabase, DatabaseError, TenantDatabase
 from kilocam.core.database.moves.tenant_rows import estimate_sizes
 from kilocam.core.database.shard_survey import choose_shard
@@ -94,7 +93,7 @@ def erase(name: str, *, yes: bool, wait: bool, config: Path | None, data: Path) 
 
 
 def _open(data: Path, config: Path | None) -> Installation:
-    installation = Installation(DataDir(data), load_settings(config))
+    installation = Installation.load(data, load_settings(config))
     if not installation.key_file.exists():
         raise ConfigError(
             f"key file {installation.key_file} is missing: name the installation with --data and "

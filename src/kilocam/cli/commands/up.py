@@ -8,7 +8,6 @@ from kilocam.cli.options import config_option, data_option
 from kilocam.cli.settings_check import check_settings
 from kilocam.cli.startup import EDGE_ROLES, ROLES, Startup, choose_address, listen_address
 from kilocam.core import ConfigError
-from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings, load_settings
 from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.local_machine import is_machine_name
@@ -68,4 +67,4 @@ def up(*, config: Path | None, data: Path, http: str | None, roles: str, name: s
     address = listen_address(http or settings.http.listen)
     if "api" in chosen:
         address = choose_address(*address)
-    Startup(Installation(DataDir(data), settings), address, chosen, click.echo).run()
+    Startup(Installation.load(data, settings), address, chosen, click.echo).run()

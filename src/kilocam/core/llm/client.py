@@ -6,9 +6,10 @@ the key reaches no other host.
 """
 
 import asyncio
+import json
 import logging
 import ssl
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Mapping, Sequence
 from contextlib import nullcontext, suppress
 from dataclasses import replace
 from functools import partial
@@ -52,6 +53,8 @@ _log = logging.getLogger(__name__)
 CONNECT_S = 10.0
 MAX_ANSWER_BYTES = 256 * 1024
 """An answer of a few sentences has some KB, its JSON included."""
+_MAX_LIST_BYTES = 8 << 20
+"""OpenRouter describes hundreds of models."""
 _MAX_REASON_BYTES = 16 * 1024
 _BUSY_WAITS_US = (500_000, 1_500_000)
 """Before each repetition, if a busy endpoint names no time. Used-up credit looks the same."""
@@ -146,6 +149,13 @@ class LanguageModel:
         with self._health.watching():
             completion = await self._complete_with_logprobs(request)
             return parse_yes_no(self._text(completion), completion.logprobs)
+
+    async def list_models(self) -> list[str]:
+        """The names in `GET BASE_URL/models`; raises `LlmError`."""
+        body = await self._reach(self._exchange("GET", "models", None, _MAX_LIST_BYTES))
+        with suppress(ValueError, TypeError, KeyError, RecursionError):
+            return sorted({str(each["id"])[:200] for each in json.loads(body)["data"]})
+        raise self._error(LlmFailure.MALFORMED, "gave no list of models; check llm.base_url")
 
     def name(self) -> str:
         """The name of the model."""
@@ -261,7 +271,7 @@ class LanguageModel:
         attributes = {"gen_ai.operation.name": "chat", "gen_ai.request.model": model}
         with child_span(f"chat {model}", attributes, calls_out=True):
             try:
-                completion = self._completion(await self._post(request))
+                completion = self._completion(await self._reach(self._post(request)))
             except _Rejected as error:
                 if not is_length_reached(error.reason):
                     raise
@@ -277,18 +287,21 @@ class LanguageModel:
         return self._error(LlmFailure.THINKING, text)
 
     async def _post(self, request: Mapping[str, object]) -> bytes:
+        while True:
+            adapted = self._dialect.adapt_request(request)
+            try:
+                return await self._exchange("POST", "chat/completions", adapted, MAX_ANSWER_BYTES)
+            except _Rejected as error:
+                if is_length_reached(error.reason):
+                    raise
+                self._dialect.learn_from_refusal(error.reason, adapted)
+                if self._dialect.adapt_request(request) == adapted:
+                    raise
+
+    async def _reach(self, exchange: Awaitable[bytes]) -> bytes:
         try:
             async with asyncio.timeout(self._limit_s):
-                while True:
-                    adapted = self._dialect.adapt_request(request)
-                    try:
-                        return await self._exchange(adapted)
-                    except _Rejected as error:
-                        if is_length_reached(error.reason):
-                            raise
-                        self._dialect.learn_from_refusal(error.reason, adapted)
-                        if self._dialect.adapt_request(request) == adapted:
-                            raise
+                return await exchange
         except (TimeoutError, httpx2.TimeoutException) as error:
             if isinstance(error, httpx2.ConnectTimeout):
                 raise self._unreachable_error("does not answer", error) from None
@@ -300,13 +313,13 @@ class LanguageModel:
             text = f"closed the connection or sent invalid HTTP ({type(error).__name__})"
             raise self._error(LlmFailure.CUT_OFF, text) from None
 
-    async def _exchange(self, request: Mapping[str, object]) -> bytes:
+    async def _exchange(self, method: str, path: str, request: object, max_bytes: int) -> bytes:
         assert self._client is not None
-        url = f"{self.endpoint.base_url.rstrip('/')}/chat/completions"
+        url = f"{self.endpoint.base_url.rstrip('/')}/{path}"
         # Behind a proxy, a pool keeps each connection whose handshake has failed, until it is full.
         async with (
             self._open_client() if self.endpoint.proxy else nullcontext(self._client) as client,
-            client.stream("POST", url, json=request) as response,
+            client.stream(method, url, json=request) as response,
         ):
             if response.status_code != 200:
                 start = await _read_start(response)
@@ -314,8 +327,8 @@ class LanguageModel:
             body = bytearray()
             async for chunk in response.aiter_raw():
                 body += chunk
-                if len(body) > MAX_ANSWER_BYTES:
-                    text = f"answered with more than {MAX_ANSWER_BYTES} bytes"
+                if len(body) > max_bytes:
+                    text = f"answered with more than {max_bytes} bytes"
                     raise self._error(LlmFailure.TOO_LONG, text)
         return bytes(body)
 

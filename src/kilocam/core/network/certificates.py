@@ -5,7 +5,6 @@ breaks into the server cannot sign for other sites in front of those phones. So 
 renewals in advance, and phones and sites that trust it need no new file.
 """
 
-import fcntl
 import socket
 from contextlib import suppress
 from datetime import datetime, timedelta
@@ -18,7 +17,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
-from kilocam.core.files import write_atomic
+from kilocam.core.files import file_lock, write_atomic
 
 PEM = serialization.Encoding.PEM
 _LIFETIME = timedelta(days=820)
@@ -80,8 +79,7 @@ def format_fingerprint(certificate: x509.Certificate) -> str:
 def ensure_certificate(file: Path, host: str, now: datetime) -> None:
     """Write chain and key into `file`, unless it has ones for `host` that last. Blocks."""
     file.parent.mkdir(mode=0o700, exist_ok=True)
-    with file.with_suffix(".lock").open("a") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # all API processes must show the same one
+    with file_lock(file.with_suffix(".lock")):  # all API processes must show the same one
         renewals = file.with_suffix(".renewals")
         with suppress(FileNotFoundError, ValueError):
             present = read_chain(file)[0]

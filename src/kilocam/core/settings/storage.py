@@ -46,7 +46,7 @@ class StorageSettings(Section):
     """Limit for the footage of all cameras. The oldest footage is deleted first."""
     encrypt: bool = False
     """Encrypt new footage and kept clips with a key for each tenant. Set it on all machines."""
-    cold: Annotated[str, AfterValidator(_store_url), Field(repr=False)] = ""
+    cold: Annotated[str, AfterValidator(_store_url)] = ""
     """Object store for copies and old footage: `s3://bucket/prefix?endpoint=https://host`.
     With it, `max_size` limits only the disks. Default: none."""
     cold_access_key: Annotated[str, Field(repr=False)] = ""

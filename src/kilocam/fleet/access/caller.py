@@ -81,10 +81,21 @@ class Caller:
         return self.principal.tenant in (SYSTEM, DEFAULT_TENANT)
 
     @property
-    def manages_models(self) -> bool:
-        """Whether it may add and remove models, which serve all tenants."""
+    def manages_installation(self) -> bool:
+        """Whether it may change what serves all tenants: models, machines and settings."""
         who = self.principal
         return who.role is Role.ADMIN and (who.tenant == SYSTEM or who.is_first_administrator)
+
+    def need_installation(self, subject: str) -> None:
+        """Raise 403 unless it `manages_installation`; `subject` is a plural, such as machines."""
+        if not self.manages_installation:
+            raise Problem(
+                403,
+                "forbidden",
+                f"{subject} are only for the administrator of the installation: use the first "
+                "administrator's account or the token in admin-token, or sign in with "
+                "`kilocam link`",
+            )
 
     def need(
         self, role: Role, endpoint: str, *, in_system: bool = False, reach: Reach = Reach.TENANT

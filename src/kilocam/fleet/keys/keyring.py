@@ -11,20 +11,18 @@ the embedded database stays locked until `kilocam rekey`.
 
 import base64
 import binascii
-import fcntl
 import json
 import os
 import secrets
 import stat
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
 from pathlib import Path
 from typing import Self
 
 from kilocam.core import ConfigError
-from kilocam.core.files import write_atomic
+from kilocam.core.files import file_lock, write_atomic
 
 _VERSION = 1
 _SECRET_BYTES = 32
@@ -70,7 +68,7 @@ class Keyring:
             # A complete file needs no lock, so its directory may be read-only.
             if path.exists() and not _missing_uses(keys := _read(path)):
                 return cls(keys)
-            with _locked(path):
+            with file_lock(path.with_name(f"{path.name}.lock")):
                 keys = _read(path) if path.exists() else []
                 if missing := _missing_uses(keys):
                     keys += [_new_key(use) for use in missing]
@@ -101,16 +99,6 @@ def _missing_uses(keys: Sequence[SecretKey]) -> list[KeyUse]:
 
 def _new_key(use: KeyUse) -> SecretKey:
     return SecretKey(id=secrets.token_hex(4), use=use, secret=secrets.token_bytes(_SECRET_BYTES))
-
-
-@contextmanager
-def _locked(path: Path) -> Iterator[None]:
-    descriptor = os.open(path.with_name(path.name + ".lock"), os.O_RDWR | os.O_CREAT, 0o600)
-    try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX)
-        yield
-    finally:
-        os.close(descriptor)
 
 
 def _read(path: Path) -> list[SecretKey]:

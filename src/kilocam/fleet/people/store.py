@@ -174,7 +174,7 @@ class PeopleStore:
         except DecryptionFailed:
             raise DecryptionFailed(
                 "a photo of a known person cannot be decrypted: restore the key file, or remove "
-                "the photos that Settings → Known names cannot show, and add new ones"
+                "the photos that Settings → Known people cannot show, and add new ones"
             ) from None
 
 

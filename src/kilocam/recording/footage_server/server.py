@@ -85,7 +85,7 @@ class FootageServer:
         """
         self._socket = socket
         self._writer = writer
-        self._archive = archive
+        self.archive = archive
         self._watch = watch
         self._follower_bytes = follower_bytes
         self._watch_interval_s = hint_s
@@ -206,7 +206,7 @@ class FootageServer:
             await writer.drain()
 
     async def _range(self, writer: asyncio.StreamWriter, request: protocol.Json) -> None:
-        records = self._archive.records(
+        records = self.archive.records(
             protocol.key_of(request),
             protocol.time_of(request, "from_us"),
             protocol.time_of(request, "to_us"),

@@ -176,6 +176,23 @@ class LogWriter:
         self._disk_writers.start_watching(writers)
         self._retention.start()
 
+    def prepare_disk(self, path: Path) -> DiskWriter:
+        """Prepare a further storage path for `add_disk`. Blocks as long as a disk may hang."""
+        writer = self._make_disk_writer(path)
+        writer.prepare()
+        writer.start_finished.wait(self._options.hang_us / 1e6)
+        return writer
+
+    def add_disk(self, writer: DiskWriter) -> None:
+        """Give it its share of the cameras; call it from the thread that calls `append`."""
+        writer.start_writing(self.epoch, self._sequence, ready=writer.recovered is not None)
+        self._disk_writers.add(writer)
+        self._retention.add_path(writer.path)
+        for state in self._cameras.values():
+            if self._disk_writers.writer_for(state.key) is writer:
+                state.disk_writer = writer
+                writer.buffer.add_camera()
+
     def close(self) -> None:
         """Write and seal everything. Waits for a disk no longer than it may hang."""
         self._disk_writers.close(self.recorder, self._sequence)

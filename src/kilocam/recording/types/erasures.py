@@ -4,7 +4,6 @@ Each machine has those of all tenants in a file, which is read without the datab
 grows. So neither a shard that is away nor a restored backup undoes an erasure.
 """
 
-import fcntl
 import json
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Sequence
@@ -13,7 +12,7 @@ from operator import attrgetter
 from pathlib import Path
 
 from kilocam.core import CameraKey, Gap, GapCause, Span, merge_spans
-from kilocam.core.files import write_atomic
+from kilocam.core.files import file_lock, write_atomic
 from kilocam.recording.types.sub_streams import sub_stream_key
 
 
@@ -81,8 +80,7 @@ class ErasureList:
         """Add the erasures that the file lacks; raises `OSError`."""
         if self._file is None or not erasures:
             return
-        with self._file.with_suffix(".lock").open("a") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
+        with file_lock(self._file.with_suffix(".lock")):
             known = self.current().erasures
             joined = dict.fromkeys((*known, *erasures))
             if len(joined) > len(known) or self._stored() is None:

@@ -1,14 +1,17 @@
 """The data directory, settings, keys and databases of an installation, for all roles.
 
-The supervisor loads the settings once and passes them to each child in memory. So all processes
-have the same settings, and no secret is in an argument or the environment.
+The supervisor loads the settings and passes them to each child in memory. So all processes have
+the same settings, and no secret is in an argument or the environment.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
+from typing import Any
 
+from kilocam.core import ConfigError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.database import (
     ADMIN,
@@ -23,7 +26,8 @@ from kilocam.core.machine.resources import machine_cores, machine_memory
 from kilocam.core.machine_list import KnownMachine, read_machines
 from kilocam.core.settings import Settings, StorageSettings
 from kilocam.core.settings.machine import DatabaseSettings, ShardSettings
-from kilocam.fleet import FootageKeys, Keyring, KeyUse
+from kilocam.fleet import AddressCipher, FootageKeys, Keyring, KeyUse
+from kilocam.fleet.settings.stored_settings import FixedBy, StoredSettings, find_fixed_keys
 from kilocam.recording.log import RecordCipher
 from kilocam.recording.log.local_storage import LocalStorage
 from kilocam.recording.types.erasures import ErasureList
@@ -53,14 +57,38 @@ class Installation:
 
     data: DataDir
     settings: Settings
+    fixed: Mapping[str, FixedBy] = field(default_factory=dict)
+    """The keys that the web UI cannot change, because they are set elsewhere."""
 
     @classmethod
-    def from_json(cls, config: Mapping[str, object]) -> "Installation":
-        """Load what `to_json` returned, in a child process."""
-        settings = Settings.model_validate_json(str(config["settings"]))
-        return cls(DataDir(Path(str(config["data"]))), settings)
+    def load(cls, data: Path, settings: Settings) -> "Installation":
+        """Add the settings of the web UI to those of the settings file and the environment."""
+        return cls(DataDir(data), settings, find_fixed_keys(settings)).with_stored_settings()
 
-    def to_json(self) -> dict[str, object]:
+    def with_stored_settings(self) -> "Installation":
+        """Read the settings of the web UI, as far as they are usable; Health names the rest."""
+        stored = self.stored_settings
+        with suppress(ConfigError):
+            return replace(self, settings=stored.usable(stored.read().accepted)[0])
+        return self
+
+    @property
+    def stored_settings(self) -> StoredSettings:
+        """The settings of the web UI. Reading them creates no key file."""
+        return StoredSettings(
+            self.data,
+            self.settings,
+            self.fixed,
+            lambda: AddressCipher(self.keyring) if self.key_file.exists() else None,
+        )
+
+    @classmethod
+    def from_json(cls, config: Mapping[str, Any]) -> "Installation":  # Any: JSON
+        """Load what `to_json` returned, in a child process."""
+        settings = Settings.model_validate_json(config["settings"])
+        return cls(DataDir(Path(config["data"])), settings, config.get("fixed", {}))
+
+    def to_json(self) -> Mapping[str, object]:
         """JSON values for `RoleChild.config`, including secrets."""
         # The limits of a container can change, but all processes must count with the same.
         found = {"cores": self.limits.cores, "memory": self.limits.memory_bytes}
@@ -70,7 +98,7 @@ class Installation:
         whole = self.settings.model_copy(update={"machine": machine})
         settings = whole.model_dump_json(exclude={"storage": unset})
         tracing = self.settings.tracing
-        values: dict[str, object] = {"data": str(self.data.root), "settings": settings}
+        values = {"data": str(self.data.root), "settings": settings, "fixed": self.fixed}
         if tracing.endpoint:  # for `supervisor/trace_setup.py`, which knows no settings
             values["tracing"] = {**tracing.model_dump(), "machine": self.machine_name}
         return values

@@ -84,9 +84,10 @@ def main() -> int:
     start = json.loads(line)
     die_with_parent(start["parent"])
     os.nice(_NICE)
-    with closing(set_up_logging("retention")):
+    installation = Installation.from_json(start["config"])
+    with closing(set_up_logging("retention", installation.data.run)):
         try:
-            asyncio.run(run(Installation.from_json(start["config"])))
+            asyncio.run(run(installation))
         except KilocamError as error:
             _log.error("%s", error)
     return 1

@@ -57,6 +57,7 @@ class RoleChild:
         is_needed: If set, the process starts only when this returns True. It is asked every
             second, in a thread. No other process waits for such a child.
         scaling: If set, the process runs only while the others of its role have too much load.
+        reads: Its settings. `Supervisor.replace` restarts it if one of them changes or goes.
     """
 
     name: str
@@ -68,6 +69,7 @@ class RoleChild:
     limits: ChildTimeouts = ChildTimeouts()
     is_needed: Callable[[], bool] | None = None
     scaling: ChildScaling | None = None
+    reads: Mapping[str, object] = field(default_factory=dict, repr=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

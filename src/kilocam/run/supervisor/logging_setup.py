@@ -12,11 +12,13 @@ import sys
 import threading
 import traceback
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
+from pathlib import Path
 from typing import TextIO
 
 from kilocam.core import format_time
 from kilocam.core.tracing import current_traceparent
+from kilocam.run.supervisor.log_files import LogFile
 
 FORMAT_VARIABLE = "KILOCAM_LOG__FORMAT"
 """Children and their children get the setting `log.format` through it."""
@@ -79,7 +81,7 @@ class NonBlockingHandler(logging.Handler):
     If `_WAITING_LINES` lines wait, further ones are dropped, and their number is logged later.
     """
 
-    def __init__(self, stream: TextIO) -> None:
+    def __init__(self, stream: "TextIO | LogFile") -> None:
         super().__init__()
         self._stream = stream
         self._lines: queue.Queue[str | None] = queue.Queue(_WAITING_LINES)
@@ -119,15 +121,26 @@ class NonBlockingHandler(logging.Handler):
                 return  # standard error is closed
 
 
-def set_up_logging(process: str) -> NonBlockingHandler:
-    """Send all log records to standard error; close the returned handler at the end."""
+def set_up_logging(process: str, run_dir: Path | None = None) -> ExitStack:
+    """Send all log records to standard error, and to a file in `run_dir`; close the result."""
     handler = NonBlockingHandler(sys.stderr)
     handler.setFormatter(JsonFormatter(process) if _is_json() else LineFormatter(process))
     logging.captureWarnings(_is_json())
-    root = logging.getLogger()
-    root.handlers[:] = [handler]
+    root, handlers = logging.getLogger(), ExitStack()
+    root.handlers[:] = [handlers.enter_context(closing(handler))]
     root.setLevel(logging.INFO)
-    return handler
+    if run_dir is not None:  # with its own thread: standard error must work while a disk hangs
+        kept = NonBlockingHandler(LogFile(run_dir, process))
+        kept.setFormatter(JsonFormatter(process))
+        kept.addFilter(_is_for_file)
+        root.addHandler(handlers.enter_context(closing(kept)))
+    return handlers
+
+
+def _is_for_file(record: logging.LogRecord) -> bool:
+    """Requests would push all other lines out, and children have their own files."""
+    is_request = record.name.endswith(".access_log") and record.levelno <= logging.INFO
+    return not is_request and not hasattr(record, "child")
 
 
 def use_json_log() -> None:

@@ -222,7 +222,7 @@ def main() -> int:
     die_with_parent(envelope.parent)
     os.nice(envelope.nice)
     os.set_inheritable(envelope.beat_fd, False)
-    logs = set_up_logging(envelope.name)
+    logs = set_up_logging(envelope.name, Path(envelope.run_dir))
     try:
         module, _, function = envelope.entry.partition(":")
         entry = getattr(import_program(module), function)

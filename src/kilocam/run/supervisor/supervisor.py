@@ -9,6 +9,7 @@ import logging
 import signal
 from collections.abc import Callable, Collection, Sequence
 from contextlib import nullcontext, suppress
+from itertools import chain, starmap, zip_longest
 from pathlib import Path
 
 from kilocam.core import RetryDelay
@@ -27,6 +28,8 @@ from kilocam.run.supervisor.status import DataLock, write_status
 _STATUS_EVERY_S = 1.0
 _POLL_S = 0.05
 _DEMAND_EVERY_S = 1.0
+_TRIAL_S = 300.0
+"""For a process to become ready with new settings."""
 
 _log = logging.getLogger(__name__)
 
@@ -54,21 +57,23 @@ class Supervisor:
         self._lock = lock
         self._kill_now = asyncio.Event()
         self._stopping = asyncio.Event()
-        self._demands: list[asyncio.Task[None]] = []
-        self._stages = [
-            [SupervisedChild(spec, run_dir, backoff or Backoff(), self._kill_now) for spec in stage]
-            for stage in stages
-        ]
-        self._unlisted = {
-            child
-            for stage in self._stages
-            for child in stage
-            if isinstance(child.spec, RoleChild) and (child.spec.is_needed or child.spec.scaling)
-        }
+        self._backoff = backoff or Backoff()
+        self._tasks = asyncio.TaskGroup()
+        self._demands: list[list[asyncio.Task[None]]] = [[] for _ in stages]
+        self._booted = asyncio.Event()
+        self._replacing = asyncio.Lock()
+        self._unlisted: set[SupervisedChild] = set()
         """Children on demand until they are ready or fail, so that the machine stays ready."""
+        self._stages = [[*map(self._new_child, stage)] for stage in stages]
         names = [child.spec.name for stage in self._stages for child in stage]
         if len(set(names)) != len(names):
             raise ValueError(f"child names must be unique: {names}")
+
+    def _new_child(self, spec: ChildSpec) -> SupervisedChild:
+        child = SupervisedChild(spec, self._run_dir, self._backoff, self._kill_now)
+        if isinstance(spec, RoleChild) and (spec.is_needed or spec.scaling):
+            self._unlisted.add(child)
+        return child
 
     @property
     def _children(self) -> list[SupervisedChild]:
@@ -95,6 +100,48 @@ class Supervisor:
             await wait_for_event(self._stopping, _POLL_S)
         return not self._stopping.is_set()
 
+    async def replace(self, stages: Sequence[Sequence[ChildSpec]]) -> str | None:
+        """Take new settings: restart each stage whose children, or whose `reads`, have changed.
+
+        The last stage is the first, so recorders restart only after all others have succeeded.
+
+        Returns:
+            Why a stage that worked does not any more, or an empty text. None after a stop.
+        """
+        await self._booted.wait()
+        async with self._replacing:
+            for number, specs in reversed([*enumerate(stages)]):
+                old = self._stages[number]
+                if not any(starmap(_needs_restart, zip_longest((e.spec for e in old), specs))):
+                    for child, spec in zip(old, specs, strict=True):
+                        child.spec = spec
+                elif not self._stopping.is_set():
+                    worked = all(child.ready for child in old if child not in self._unlisted)
+                    if (failure := await self._restart_stage(number, specs)) and worked:
+                        return failure
+        return None if self._stopping.is_set() else ""
+
+    async def _restart_stage(self, number: int, specs: Sequence[ChildSpec]) -> str:
+        names = {spec.name for spec in (*specs, *(each.spec for each in self._stages[number]))}
+        _log.info("new settings for %s", ", ".join(sorted(names)))
+        await self._stop_stage(number)
+        if self._stopping.is_set():
+            return ""
+        self._unlisted -= {*self._stages[number]}
+        self._stages[number] = [*map(self._new_child, specs)]
+        self._begin_stage(number)
+        begun = [child for child in self._stages[number] if child.begun]
+        until_s = asyncio.get_running_loop().time() + _TRIAL_S
+        while late := [child.status() for child in begun if not child.ready]:
+            if self._stopping.is_set():
+                break
+            if failed := next((each for each in late if each.reason), None):
+                return f"{failed.name} {failed.reason}"
+            if asyncio.get_running_loop().time() > until_s:
+                return f"{late[0].name} was not ready after {_TRIAL_S:g} s: {late[0].says}"
+            await asyncio.sleep(_POLL_S)
+        return ""
+
     def stop(self) -> None:
         """Stop all children cleanly; a second call kills them."""
         if self._stopping.is_set():
@@ -119,57 +166,61 @@ class Supervisor:
                     loop.remove_signal_handler(number)
 
     async def _run(self) -> None:
-        async with asyncio.TaskGroup() as tasks:
+        async with self._tasks as tasks:
             reporting = tasks.create_task(self._report())
-            booting = tasks.create_task(self._boot(tasks))
+            await self._boot()
             await self._stopping.wait()
-            await booting
-            for demand in self._demands:
-                demand.cancel()
-            for stage in reversed(self._stages):
-                await asyncio.gather(*(child.stop() for child in stage))
+            async with self._replacing:
+                for demand in chain(*self._demands):
+                    demand.cancel()
+                for number in reversed(range(len(self._stages))):
+                    await self._stop_stage(number)
             reporting.cancel()
         with suppress(OSError):  # a full disk; `_report` has logged it
             await asyncio.to_thread(write_status, self._run_dir, "stopped", self.status())
 
-    async def _boot(self, tasks: asyncio.TaskGroup) -> None:
-        for stage in self._stages:
-            if self._stopping.is_set():
-                break
-            scalings: dict[str, ChildScaling] = {}
-            for child in stage:
-                match child.spec:
-                    case RoleChild(role=role, scaling=ChildScaling() as scaling):
-                        scalings[role] = scaling
-                    case RoleChild(is_needed=is_needed) if is_needed:
-                        waiting = self._begin_if(is_needed, child, tasks)
-                        self._demands.append(tasks.create_task(waiting))
-                    case _:
-                        child.begin(tasks)
-            for role, scaling in scalings.items():
-                children = [child for child in stage if child.spec.role == role]
-                self._demands.append(tasks.create_task(self._follow_load(children, scaling, tasks)))
-            await self._wait_for_stage(stage)
+    async def _boot(self) -> None:
+        for number, stage in enumerate(self._stages):
+            if not self._stopping.is_set():
+                self._begin_stage(number)
+                await self._wait_for_stage(stage)
+        self._booted.set()
 
-    async def _begin_if(
-        self, is_needed: Callable[[], bool], child: SupervisedChild, tasks: asyncio.TaskGroup
-    ) -> None:
+    def _begin_stage(self, number: int) -> None:
+        stage, demands = self._stages[number], []
+        scalings: dict[str, ChildScaling] = {}
+        for child in stage:
+            match child.spec:
+                case RoleChild(role=role, scaling=ChildScaling() as scaling):
+                    scalings[role] = scaling
+                case RoleChild(is_needed=is_needed) if is_needed:
+                    demands.append(self._begin_if(is_needed, child))
+                case _:
+                    child.begin(self._tasks)
+        for role, scaling in scalings.items():
+            demands.append(self._follow_load([e for e in stage if e.spec.role == role], scaling))
+        self._demands[number] = [*map(self._tasks.create_task, demands)]
+
+    async def _stop_stage(self, number: int) -> None:
+        for demand in self._demands[number]:
+            demand.cancel()
+        await asyncio.gather(*(child.stop() for child in self._stages[number]))
+
+    async def _begin_if(self, is_needed: Callable[[], bool], child: SupervisedChild) -> None:
         while not await asyncio.to_thread(is_needed):  # noqa: ASYNC110 - it looks at files
             await asyncio.sleep(_DEMAND_EVERY_S)
-        await self._begin_unlisted([child], tasks)
+        await self._begin_unlisted([child])
 
-    async def _begin_unlisted(
-        self, children: Sequence[SupervisedChild], tasks: asyncio.TaskGroup
-    ) -> None:
+    async def _begin_unlisted(self, children: Sequence[SupervisedChild]) -> None:
         for child in children:
-            child.begin(tasks)
+            child.begin(self._tasks)
         for child in children:
             while not (child.ready or child.status().reason):  # noqa: ASYNC110 - it has no event
                 await asyncio.sleep(_POLL_S)
             self._unlisted.remove(child)
 
     async def _follow_load(
-        self, children: Sequence[SupervisedChild], scaling: ChildScaling, tasks: asyncio.TaskGroup
+        self, children: Sequence[SupervisedChild], scaling: ChildScaling
     ) -> None:
         """Start and end the further processes of a role, which come last in `children`."""
         count = sum(child not in self._unlisted for child in children)
@@ -187,7 +238,7 @@ class Supervisor:
             if wanted > count:
                 names = ", ".join(child.spec.name for child in children[count:wanted])
                 _log.info("starting %s, because the load is %.1f", names, load)
-                await self._begin_unlisted(children[count:wanted], tasks)
+                await self._begin_unlisted(children[count:wanted])
                 count = wanted
             elif wanted < count and all(each.ready for each in running) and not last.has_clients:
                 _log.info("ending %s, because the load is %.1f", last.spec.name, load)
@@ -219,3 +270,9 @@ class Supervisor:
             else:
                 retry.succeeded()
                 await asyncio.sleep(every_s)
+
+
+def _needs_restart(old: ChildSpec | None, new: ChildSpec | None) -> bool:
+    if isinstance(old, RoleChild) and isinstance(new, RoleChild):
+        return not old.reads.items() <= new.reads.items()
+    return old is None or new is None

@@ -1,6 +1,7 @@
 """`kilocam camera import` against the API."""
 
 import asyncio
+import base64
 import json
 from pathlib import Path
 
@@ -97,3 +98,29 @@ async def test_known_plates_are_added_to_a_list_whose_entries_stay(api, run, tmp
     entries = ok(await api.admin().get(url))["entries"]
     assert {each["plate"]: each["name"] for each in entries} == {"XXA123": "", "XXB456": "Gardener"}
     assert "0 added to the list Ours" in await run(file, "--env-file", variables)
+
+
+async def test_endpoint_imports_with_the_permissions_and_networks_of_its_caller(api):
+    async def send(client, text="", encoding="utf-8", **fields):
+        text = text or SAMPLE.read_text()
+        file = base64.b64encode(text.encode(encoding)).decode()
+        return await client.post("/v1/frigate-imports", json={"file": file, **fields})
+
+    def results(answer):
+        assert "hidden" not in answer.text
+        return {row["id"]: row["result"] for row in ok(answer)["rows"]}
+
+    admin, variables = api.admin(), "FRIGATE_PASSWORD=hidden"
+    assert results(await send(admin, dry_run=True)) == {"front_door": "refused", "yard": "changed"}
+    tried = await send(admin, encoding="utf-16", variables=variables, dry_run=True)
+    assert results(tried) == {"front_door": "added", "yard": "changed"}
+    assert "mqtt" in tried.json()["left_out"]
+    assert not await retention(api)
+    assert ok(await send(admin, variables=variables)) == tried.json()
+    assert await retention(api) == {"front_door": ("3d", "30d"), "yard": ("7d", "30d")}
+    assert len(ok(await admin.get("/v1/cameras/front_door/rules"))["items"]) == 3
+    assert set(results(await send(api.admin("other"), variables=variables)).values()) == {"refused"}
+    many = "cameras:\n" + "".join(f"  c{n}: {{}}\n" for n in range(201))
+    for text, word in ((many, "200 cameras"), ("#" * 300_000, "kB"), ("a: [", "YAML")):
+        answer = await send(admin, text)
+        assert (answer.status_code, word in answer.text) == (422, True), answer.text

@@ -34,7 +34,7 @@ def draw_face() -> bytes:
 
 def switch_on(owner, url):
     owner.page.goto(f"{url}/#/settings/plates")
-    expect(owner.page.get_by_role("heading", level=1)).to_have_text("Known names")
+    expect(owner.page.get_by_role("heading", level=1)).to_have_text("Known people")
     owner.click("Choose cameras")
     owner.field("gate").check()
     owner.click("Save")

@@ -1,5 +1,6 @@
 """Sign-in at a real OpenID provider, `oidc-provider-mock`."""
 
+import asyncio
 import subprocess
 import sys
 from contextlib import ExitStack, suppress
@@ -13,7 +14,9 @@ from tests.fakes.whole_api import ok
 
 from kilocam.api.authentication import SESSION_COOKIE
 from kilocam.cli.bench.recorder_process import process, wait_until
+from kilocam.cli.doctor_network import examine_oidc
 from kilocam.core import now_us
+from kilocam.core.settings import OidcSettings
 from kilocam.fleet import Unauthenticated
 from kilocam.fleet.accounts.sessions import SessionManager
 
@@ -93,3 +96,13 @@ async def test_absent_provider_foreign_answer_and_expired_token_are_explained(ap
     await provider.authorise(ann, "it")
     assert "another window" in await problem_of(ann, foreign)
     assert (await ann.get("/v1/session")).status_code == 401
+
+
+async def test_doctor_reads_the_configuration_of_the_provider(provider):
+    def examine(**keys):
+        return next(examine_oidc(OidcSettings(issuer=provider.url, **keys)))
+
+    assert not (await asyncio.to_thread(examine)).ok
+    provider.start()
+    assert "oidc.roles" in (await asyncio.to_thread(examine)).remedy
+    assert (await asyncio.to_thread(examine, roles={"it": "admin"})).ok

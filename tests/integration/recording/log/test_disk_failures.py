@@ -365,6 +365,31 @@ def test_internal_error_is_logged_and_recording_continues(
     assert gaps(tmp_path / "log") == []
 
 
+@pytest.mark.parametrize("works", [True, False])
+def test_disk_that_is_added_takes_its_cameras_without_a_gap(
+    tmp_path: Path, open_log: OpenLog, *, works: bool
+) -> None:
+    old = [tmp_path / str(n) for n in range(next(n for n in range(1, 65) if moves(n)))]
+    added = tmp_path / "added"
+    if not works:
+        added.write_text("a file")
+    writer, made = opened(open_log(*old)), stretch(pieces=12)
+    record(writer, made[:5])
+    writer.add_disk(writer.prepare_disk(added))
+    record(writer, made[5:])
+    assert bool(writer.trouble()) != works
+    writer.close()
+    assert stored(*old) == (made[:5] if works else made)
+    if works:
+        assert (stored(*old, added), gaps(*old, added)) == (made, [])
+        assert whole(*old, added)
+
+
+def moves(count: int) -> bool:
+    """Whether the camera belongs on the disk that follows so many."""
+    return GATE.partition % (count + 1) == count
+
+
 def test_internal_error_in_a_commit_moves_cameras_to_the_next_disk(
     tmp_path: Path, open_log: OpenLog
 ) -> None:

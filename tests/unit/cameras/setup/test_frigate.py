@@ -7,6 +7,7 @@ import pytest
 import yaml
 
 from kilocam.cameras.setup.frigate.conversion import convert_settings
+from kilocam.cameras.setup.frigate.import_report import parse_variables
 from kilocam.cameras.setup.frigate.known_plates import convert_known_plates
 from kilocam.cameras.setup.frigate.settings_file import read_settings
 from kilocam.core import ConfigError
@@ -21,6 +22,17 @@ VARIABLES = {"FRIGATE_PASSWORD": "hidden"}
 def convert(camera="", top="", path="rtsp://cam.test/1"):
     text = f"{top}\ncameras: {{off: {{ffmpeg: {{inputs: [{{path: '{path}'}}]}}, {camera}}}}}"
     return convert_settings(text.encode(), {})[0][0]
+
+
+def test_aliases_that_expand_without_end_are_refused():
+    merges = "".join(f"a{n + 1}: &a{n + 1} {{<<: [*a{n}, *a{n}]}}\n" for n in range(60))
+    with pytest.raises(ConfigError, match="aliases"):
+        convert(top=f"a0: &a0 {{k: v}}\n{merges}")
+
+
+def test_variables_are_read_as_people_write_them():
+    text = '\ufeffexport A = "x #1" # door\r\n  B=y z  # yard\n#C=1\nD=\n'
+    assert parse_variables(text) == {"A": "x #1", "B": "y z", "D": ""}
 
 
 def test_yaml_and_json_give_streams_zones_and_what_is_left_out():

@@ -51,7 +51,7 @@ def report(home: Installation, loads: dict[str, float]) -> None:
 
 def children(home: Installation) -> dict:
     roles = ["recorder", "analyst", "api"]
-    stages = Startup(home, ("127.0.0.1", 0), roles, print)._stages()
+    stages = Startup(home, ("127.0.0.1", 0), roles, print)._stages(home)
     found = (child for stage in stages for child in stage if child.role in roles)
     return {child.name: child for child in found}
 

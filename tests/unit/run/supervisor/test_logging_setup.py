@@ -1,4 +1,5 @@
 import io
+import json
 import logging
 import os
 import sys
@@ -6,6 +7,7 @@ import threading
 
 import pytest
 
+from kilocam.run.supervisor.log_files import LogFile, read_log_files
 from kilocam.run.supervisor.logging_setup import LineFormatter, NonBlockingHandler, redact
 
 
@@ -75,3 +77,13 @@ def test_blocked_log_reader_does_not_block_logging() -> None:
     handler._stream.close()
     reader.join()
     assert "lines were dropped" in received.getvalue()
+
+
+def test_log_files_keep_the_newest_lines_within_their_limit(tmp_path):
+    file = LogFile(tmp_path, "api-0")
+    for number in range(2000):
+        file.write(json.dumps({"time": f"{number:04}", "message": "x" * 1000}) + "\n")
+    times = [each["time"] for each in read_log_files(tmp_path)]
+    assert 250 <= len(times) <= 512
+    assert times == [f"{1999 - n:04}" for n in range(len(times))]
+    LogFile(tmp_path / "gone", "api-0").write("is lost without an error")

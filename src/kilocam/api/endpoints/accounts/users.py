@@ -135,7 +135,7 @@ class UserEndpoints(EndpointSet):
 
     def _is_first(self, caller: Caller, id_: str) -> bool:
         """Whoever holds an invitation can take the account, so it gives no right that they lack."""
-        if caller.tenant != DEFAULT_TENANT or not caller.manages_models:
+        if caller.tenant != DEFAULT_TENANT or not caller.manages_installation:
             return False
         users = self.users.users(caller.tenant).values()
         admins = {each.id: each for each in users if each.role == "admin" and each.enabled}

@@ -253,7 +253,7 @@ class PeopleEndpoints(EndpointSet):
 
     async def _check_switch(self, caller: Caller) -> None:
         if not (await self._stores.documents.get_or(caller.tenant, FaceSettings())).cameras:
-            detail = "faces are switched off: an administrator chooses cameras in Known names"
+            detail = "faces are switched off: an administrator chooses cameras in Known people"
             raise Problem(409, "conflict", detail)
 
     async def _enrol(

@@ -7,8 +7,8 @@ from pydantic import Field
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel, Nothing
-from kilocam.fleet import SYSTEM, Role
-from kilocam.fleet.access import Caller, Problem
+from kilocam.fleet import Role
+from kilocam.fleet.access import Caller
 from kilocam.fleet.machines import MachineState, OrderName, StateName, describe_loss
 from kilocam.fleet.machines.admin import MachineAdmin
 
@@ -79,7 +79,7 @@ class MachineEndpoints(EndpointSet):
     )
     async def list(self, caller: Caller, _given: Nothing) -> MachineList:
         """All machines."""
-        _check_caller(caller)
+        caller.need_installation("machines")
         states = await self._machines.states()
         items = [_machine(each) for each in states.machines]
         return MachineList(items=items, problems=[*states.problems.values()])
@@ -126,19 +126,9 @@ class MachineEndpoints(EndpointSet):
     async def _order(
         self, caller: Caller, name: str, order: OrderName, *, force: bool = False
     ) -> Nothing:
-        _check_caller(caller)
+        caller.need_installation("machines")
         await self._machines.order(name, order, force=force)
         return Nothing()
-
-
-def _check_caller(caller: Caller) -> None:
-    if caller.principal.tenant != SYSTEM:
-        raise Problem(
-            403,
-            "forbidden",
-            "machines serve all tenants, so only the administrator of the installation sees them: "
-            "use the token in admin-token, or sign in with `kilocam link`",
-        )
 
 
 def _machine(state: MachineState) -> MachineOut:

@@ -151,7 +151,7 @@ class ModelCatalogueEndpoints(EndpointSet):
         machines = await self._source.machines()
         return CatalogueModelList(
             items=[_model(each, machines) for each in machines[0].models],
-            may_change=caller.manages_models,
+            may_change=caller.manages_installation,
             read_only_machines=[each.machine for each in machines if not each.is_writable],
         )
 
@@ -211,7 +211,7 @@ class ModelCatalogueEndpoints(EndpointSet):
         """Remove a model."""
         model = await self._changeable(caller, given.name)
         if model.name in self._detectors and (model.is_own or model.name == LARGE_YOLOX_MODEL):
-            detail = f"the settings name {model.name} as a detector: change them and restart first"
+            detail = f"the settings name {model.name} as a detector: choose another one first"
             raise Problem(409, "conflict", detail)
         for id_ in await self._open_operations(given.name):
             await self._long.store.cancel(SYSTEM, id_)
@@ -278,7 +278,7 @@ class ModelCatalogueEndpoints(EndpointSet):
         return known[name]
 
     async def _changeable_machines(self, caller: Caller) -> Sequence[MachineModels]:
-        if not caller.manages_models:
+        if not caller.manages_installation:
             raise _forbidden()
         machines = await self._source.machines()
         if not any(each.is_writable for each in machines):

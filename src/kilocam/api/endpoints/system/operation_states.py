@@ -91,7 +91,7 @@ class OperationStateEndpoints(EndpointSet):
         kind = None if given.kind == "all" else given.kind
         actor = None if caller.principal.role is Role.ADMIN else caller.actor
         found = await self._store.newest(caller.tenant, kind=kind, actor=actor)
-        if caller.manages_models:
+        if caller.manages_installation:
             found += await self._store.newest(SYSTEM, kind=kind)
         found.sort(key=lambda each: -each.created_us)
         return OperationStatusList(items=[operation_status(e) for e in found if _sees(caller, e)])
@@ -161,7 +161,7 @@ class OperationStateEndpoints(EndpointSet):
         try:
             record = await self._store.get(caller.tenant, id_)
         except (OperationNotFound, OperationsUnavailable) as error:
-            if not caller.manages_models:
+            if not caller.manages_installation:
                 raise
             try:  # a move can be cancelled while the shard of the caller's tenant is dead
                 record = await self._store.get(SYSTEM, id_)

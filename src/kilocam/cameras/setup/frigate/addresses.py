@@ -125,7 +125,8 @@ class FrigateAddresses:
         filled = _PLACEHOLDER.sub(replace, text)
         if missing:
             may_export = all(each.startswith("FRIGATE_") for each in missing)
-            advice = "export it, or use --env-file" if may_export else "set it with --env-file"
+            advice = "export it, or give it" if may_export else "give it"
+            advice += " with --env-file; the web UI has a field for it"
             raise ConfigError(f"{', '.join(sorted(missing))}: not set; {advice}")
         return filled
 

@@ -1,5 +1,6 @@
 """Turns Frigate's settings into requests for the API. It connects to nothing."""
 
+import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
@@ -36,10 +37,12 @@ class FrigateCamera:
 
 
 def convert_settings(
-    data: bytes, environment: Mapping[str, str]
+    data: bytes, environment: Mapping[str, str], *, max_cameras: float = math.inf
 ) -> tuple[list[FrigateCamera], list[str]]:
     """The cameras, and the other keys that are left out; raises `ConfigError`."""
     top = read_settings(data)
+    if len(top["cameras"].items()) > max_cameras:
+        raise ConfigError(f"the file has over {max_cameras} cameras: use `kilocam camera import`")
     addresses, cameras = FrigateAddresses(top, environment), list[FrigateCamera]()
     groups = {name: each["cameras"].texts() for name, each in top["camera_groups"].items().items()}
     for name, camera in top["cameras"].items().items():

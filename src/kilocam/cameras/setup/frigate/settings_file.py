@@ -5,11 +5,13 @@ import math
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from itertools import chain
 
 import yaml
 
 from kilocam.core import ConfigError
 
+_MAX_VALUES = 1_000_000
 _Path = tuple[str, ...]
 _SWITCHES = dict.fromkeys(("true", "yes", "on", "1"), True) | dict.fromkeys(
     ("false", "no", "off", "0"), False
@@ -123,4 +125,17 @@ def _parse(text: str) -> object:
     typed = (f"tag:yaml.org,2002:{each}" for each in ("bool", "int", "float", "timestamp"))
     as_text = dict.fromkeys(typed, yaml.SafeLoader.construct_yaml_str)
     loader.yaml_constructors = loader.yaml_constructors | as_text
-    return loader.get_single_data()
+    if (top := loader.get_single_node()) is None:
+        return None
+    if _count_values(top, {}) > _MAX_VALUES:
+        raise ConfigError(f"the file's aliases expand to over {_MAX_VALUES} values: use fewer")
+    return loader.construct_document(top)
+
+
+def _count_values(node: yaml.Node, known: dict[yaml.Node, int]) -> int:
+    """With each alias expanded. Thirty lines of them can stand for billions of values."""
+    if node not in known:
+        parts = chain(*node.value) if isinstance(node, yaml.MappingNode) else node.value
+        inner = () if isinstance(node, yaml.ScalarNode) else parts
+        known[node] = 1 + sum(_count_values(each, known) for each in inner)
+    return known[node]

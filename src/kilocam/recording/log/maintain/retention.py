@@ -89,6 +89,11 @@ class Retention:
         self._passes = 0
         self._thread = threading.Thread(target=self._loop, name="log-retention", daemon=True)
 
+    def add_path(self, path: Path) -> None:
+        """Look after a further storage path, from the next pass on."""
+        hang_s = self._options.hang_us / 1e6
+        self._paths = [*self._paths, PathRetention(path, hang_s, self._disk, self._clock)]
+
     def start(self) -> None:
         """Start the thread."""
         self._thread.start()

@@ -58,6 +58,10 @@ class DiskWriterPool:
         self._writers = tuple(writers)
         self._watchdog.start()
 
+    def add(self, writer: DiskWriter) -> None:
+        """Use a further writer, which has been started."""
+        self._writers = (*self._writers, writer)
+
     def close(self, recorder: str, sequence: int) -> None:
         """Write and seal everything. Waits for a disk no longer than it may hang."""
         self._closing.set()

@@ -1,8 +1,10 @@
 """Puts the web application together from its subjects."""
 
+import sys
 from collections.abc import Sequence
 from contextlib import AsyncExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 
 from kilocam.alerts.check_queue import CheckQueue
 from kilocam.alerts.checker import AlertChecker, EventJudge
@@ -14,7 +16,7 @@ from kilocam.alerts.outputs.output_editor import OutputEditor
 from kilocam.analysis.machine_models.model_manager import ModelManager
 from kilocam.analysis.models.manifest import models_directory, vision_model_name
 from kilocam.api import Catalogue
-from kilocam.api.app import WebApp
+from kilocam.api.app import PROBLEMS, WebApp
 from kilocam.api.catalogue import EndpointSet
 from kilocam.api.endpoints.accounts.account import AccountEndpoints
 from kilocam.api.endpoints.accounts.https import HttpsEndpoints
@@ -22,6 +24,7 @@ from kilocam.api.endpoints.accounts.site_list import SiteListEndpoints
 from kilocam.api.endpoints.accounts.users import UserEndpoints
 from kilocam.api.endpoints.alerts.muted_cameras import MutedCameraEndpoints
 from kilocam.api.endpoints.audit import AuditEndpoints
+from kilocam.api.endpoints.camera_setup.frigate_import import FrigateImportEndpoints
 from kilocam.api.endpoints.cameras.camera_card import CameraCardEndpoints
 from kilocam.api.endpoints.cameras.camera_controls import CameraControlEndpoints
 from kilocam.api.endpoints.cameras.camera_device import CameraDeviceEndpoints
@@ -34,12 +37,15 @@ from kilocam.api.endpoints.outputs import OutputSettingEndpoints
 from kilocam.api.endpoints.system.api_servers import ApiServerEndpoints
 from kilocam.api.endpoints.system.machines import MachineEndpoints
 from kilocam.api.endpoints.system.models import ModelCatalogueEndpoints
+from kilocam.api.endpoints.system.settings import SettingsEndpoints
 from kilocam.api.https.listener import HttpsListener
+from kilocam.api.problems import ProblemTranslator
 from kilocam.core import SystemClock
 from kilocam.core.metrics import Metrics
 from kilocam.events.reports.descriptions.service import IncidentDescriber
 from kilocam.fleet import AddressCipher
 from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.fleet.settings.editor import SettingsEditor
 from kilocam.recording.evidence import ClipFiles
 from kilocam.run.installation.installation import Installation
 from kilocam.run.roles.api.cameras import camera_endpoints, open_camera_controls
@@ -53,10 +59,14 @@ from kilocam.run.roles.api.routes import bind_routes, user_sign_in
 from kilocam.run.roles.api.server import ApiServer
 from kilocam.run.roles.api.stores import ApiStores
 from kilocam.run.roles.api.wiring import ApiWiring
+from kilocam.run.supervisor.log_files import read_log_files
+from kilocam.run.supervisor.status import without_secrets
 from kilocam.sites.erasure.site_erasures import SiteErasures
 from kilocam.sites.erasure.steps import ErasureSteps
 from kilocam.sites.people.copies import SitePeople
 from kilocam.sites.regions.alerts.notification_feed import RegionFollower
+
+_TRIAL_COMMAND = sys.executable, "-P", "-m", "kilocam.cli.settings_trial"
 
 
 @dataclass(frozen=True, slots=True)
@@ -193,7 +203,14 @@ def _alert_checker(
 def _settings_endpoints(wiring: ApiWiring, model_manager: ModelManager) -> Sequence[EndpointSet]:
     installation, stores = wiring.installation, wiring.stores
     documents, analysis = stores.fleet.documents, installation.settings.analysis
+    editor = SettingsEditor(
+        installation.stored_settings,
+        _TRIAL_COMMAND,
+        lambda settings: replace(installation, settings=settings).to_json(),
+    )
     return (
+        SettingsEndpoints(editor, partial(read_log_files, installation.data.run), without_secrets),
+        FrigateImportEndpoints(wiring.services.catalogue, ProblemTranslator(PROBLEMS)),
         CameraDeviceEndpoints(stores.fleet, wiring.server.devices),
         CameraCardEndpoints(stores.fleet, wiring.server.devices),
         MachineEndpoints(machine_admin(installation, documents)),

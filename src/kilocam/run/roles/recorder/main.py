@@ -7,7 +7,8 @@ server gives other processes the footage that is not complete on disk yet (`foot
 import asyncio
 import logging
 import sys
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, suppress
+from dataclasses import replace
 from importlib import import_module
 from pathlib import Path
 from random import Random
@@ -20,11 +21,19 @@ from kilocam.cameras.recorders.camera_status_writer import CameraStatusWriter
 from kilocam.cameras.recorders.recorded_cameras import RecordedCameras
 from kilocam.cameras.recorders.retention import RecorderRetention, RetentionProcess
 from kilocam.cameras.recorders.window_publisher import WindowPublisher
-from kilocam.core import GapCause, GStreamerPipeline, KilocamError, RetryDelay, SystemClock
+from kilocam.core import (
+    ConfigError,
+    GapCause,
+    GStreamerPipeline,
+    KilocamError,
+    RetryDelay,
+    SystemClock,
+)
 from kilocam.core.failures import LastingFailure
 from kilocam.core.machine.heap import keep_freed_memory
 from kilocam.events.retention.rule_store import size_in_settings
 from kilocam.fleet import AddressCipher, Keyring
+from kilocam.fleet.settings.stored_settings import SettingsState
 from kilocam.recording.footage_server import FootageServer
 from kilocam.recording.log import Archive, BootTimeClock, DiskIdentities, LogOptions, LogWriter
 from kilocam.recording.machines.corrected_clock import ClockCorrection, CorrectedClock
@@ -39,6 +48,7 @@ if TYPE_CHECKING:
     from kilocam.media.codecs import GStreamerPipelines
 
 _RETENTION_COMMAND = sys.executable, "-P", "-m", "kilocam.run.roles.retention"
+_FOLDERS_EVERY_S = 2.0
 _log = logging.getLogger(__name__)
 
 
@@ -100,10 +110,8 @@ async def _record(
     )
 
     data = installation.data
-    archive = Archive(
-        installation.footage, cipher=installation.record_cipher, erasures=installation.erasures
-    )
-    server = FootageServer(data.recorder_socket(child.name), writer, archive, ingest.watch)
+    socket = data.recorder_socket(child.name)
+    server = FootageServer(socket, writer, _open_archive(installation), ingest.watch)
     await server.start()
     problem = publisher.selector.problem if publisher else lambda _: ""
     cameras = RecordedCameras(ingest, networks, problem)
@@ -129,6 +137,9 @@ async def _record(
                     _follow_assignment(child.name, installation, cameras, writer, retention)
                 ),
                 group.create_task(retention.run()),
+                group.create_task(
+                    _follow_folders(installation, writer, server, retention, publisher)
+                ),
                 group.create_task(_report(child, cameras, writer)),
                 group.create_task(status.run(cameras)),
             ]
@@ -142,6 +153,43 @@ async def _record(
     finally:
         await pipelines.close()
         await server.close()
+
+
+def _open_archive(installation: Installation) -> Archive:
+    return Archive(
+        installation.footage, cipher=installation.record_cipher, erasures=installation.erasures
+    )
+
+
+async def _follow_folders(
+    installation: Installation,
+    writer: LogWriter,
+    server: FootageServer,
+    retention: RecorderRetention,
+    publisher: WindowPublisher | None,
+) -> None:
+    """Record in the folders that the web UI adds, once all other processes read them."""
+    stored, state = installation.stored_settings, SettingsState()
+    while True:
+        await asyncio.sleep(_FOLDERS_EVERY_S)
+        before = state
+        with suppress(ConfigError):  # the supervisor reports it
+            state = await asyncio.to_thread(stored.read)
+        if state == before or state.on_trial:
+            continue
+        settings, _ = await asyncio.to_thread(stored.usable, state.accepted)
+        changed = replace(installation, settings=settings)
+        if not {*installation.footage} < {*changed.footage}:
+            continue
+        server.archive = _open_archive(changed)
+        if publisher is not None:
+            publisher.paths = changed.footage
+        retention.use_storage(
+            changed.storage, RetentionProcess(_RETENTION_COMMAND, changed.to_json)
+        )
+        for path in (each for each in changed.footage if each not in installation.footage):
+            writer.add_disk(await asyncio.to_thread(writer.prepare_disk, path))
+        installation = changed
 
 
 class _LazyGStreamer:

@@ -231,11 +231,20 @@ export const search = (
 export const event = (id: string): Promise<CameraEvent> => call(`/v1/events/${id}`);
 
 /** Answers a question; each step is told as it is done. */
-export async function ask(given: Operations["ask"][0], tell: (step: StepOut) => void, signal: AbortSignal): Promise<AskOut> {
-  const answer = await request("/v1/ask", {
+export const ask = (given: Operations["ask"][0], tell: (step: StepOut) => void, signal: AbortSignal): Promise<AskOut> =>
+  streamed("ask", { ...given, language, timezone: shownZone() }, signal, tell);
+
+/** A slow call as server-sent events, whose keepalives hold proxies open. */
+export async function streamed<N extends Name>(
+  operation: N,
+  given: Operations[N][0],
+  signal: AbortSignal,
+  tell?: (step: StepOut) => void,
+): Promise<Operations[N][1]> {
+  const answer = await request(ROUTES[operation][1], {
     method: "POST",
     headers: { "content-type": "application/json", accept: "text/event-stream" },
-    body: JSON.stringify({ ...given, language, timezone: shownZone() }),
+    body: JSON.stringify(given),
     signal,
   });
   const reader = answer.body!.pipeThrough(new TextDecoderStream()).getReader();
@@ -250,7 +259,7 @@ export async function ask(given: Operations["ask"][0], tell: (step: StepOut) => 
       const [, data] = /^data: ?(.*)$/m.exec(part) ?? [];
       if (!data) continue; // a sign of life
       const told = parseAnswer(data);
-      if (name === "step") tell(told);
+      if (name === "step") tell?.(told);
       if (name === "answer") return told;
       if (name === "problem") throw new ApiError(told.status, told.detail);
     }

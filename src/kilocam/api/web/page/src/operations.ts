@@ -1,5 +1,5 @@
 // Inputs, outputs and routes of the API. `python -m tools.clients` writes this file.
-export type SessionOut = { tenant: string; role: string; subject: string; name: string; user: string; all_cameras: boolean; operated: Array<string>; live_only: boolean; timezone: string; version: string; };
+export type SessionOut = { tenant: string; role: string; subject: string; name: string; user: string; all_cameras: boolean; operated: Array<string>; live_only: boolean; timezone: string; version: string; manages_installation?: boolean; };
 export type SignedIn = { signed_in: boolean; };
 export type Grant = { role?: "operator" | "viewer"; groups?: Array<string>; cameras?: Array<string>; };
 export type PasskeyOut = { id: string; name: string; };
@@ -80,6 +80,8 @@ export type ProbeOut = { tracks: Array<TrackOut>; picture: string; same_as: Arra
 export type FoundStreamsOut = { tracks: Array<TrackOut>; picture: string; same_as: Array<string>; searched: boolean; url: string; detect_url: string; onvif_url: string; sub_tracks: Array<TrackOut>; transport: string; brand: string; model: string; firmware: string; clock_offset_s: number | null; features: Array<string>; advice: Array<string>; };
 export type SubStreamOut = { found: boolean; reason?: string; used?: boolean; detect_url?: string; source?: "brand" | "onvif" | null; codec?: string; width?: number; height?: number; fit?: "same" | "squeezed" | "cropped" | "letterboxed" | null; advice?: string; };
 export type StorageOut = { keep: string; max_bytes: number; free_bytes: number; };
+export type FrigateRow = { id: string; result: "added" | "changed" | "unchanged" | "refused" | ""; text: string; details?: Array<string>; };
+export type FrigateImportOut = { rows: Array<FrigateRow>; left_out: Array<string>; };
 export type CardFillOut = { start: string; end: string; cause: "not_connected" | "refused" | "timed_out" | "unauthorized" | "not_found" | "protocol_error" | "ended_by_camera" | "silent" | "stalled" | "recorder_stopped" | "recorder_died" | "recorder_frozen" | "disk_full" | "disk_failed" | "disk_slow" | "damaged" | "camera_removed" | "at_site" | "away" | "expired" | "unknown"; state: "open" | "waiting" | "filled" | "partly" | "failed"; seconds: number; filled_seconds: number; by_clock: boolean; problem: string; };
 export type CardOut = { state: "off" | "on" | "unavailable"; problem?: string; waiting?: number; fills?: Array<CardFillOut>; };
 export type ControlsOut = { pan_tilt: boolean; zoom: boolean; home: boolean; presets: boolean; talk: boolean; };
@@ -255,6 +257,14 @@ export type TrialOut = { beside: string; verdict: "undecided" | "promoted" | "ro
 export type ModelOut = { name: string; version: string; sha256: string; licence: string; source: string; runtime: string; input: Array<number>; classes: Array<string>; role: "current" | "canary" | "rolled back" | "promoted" | "replaced" | "reader" | "listener" | "likeness" | "idle"; trial: TrialOut | null; };
 export type ModelList = { items: Array<ModelOut>; next_cursor?: string | null; problem?: string; likeness_problem?: string; };
 export type PrivacyOut = { plates: boolean; routes: boolean; face_cameras?: Array<string>; };
+export type InstallationSettings = { llm?: Record<string, unknown>; mail?: Record<string, unknown>; rtsp?: Record<string, unknown>; storage?: Record<string, unknown>; analysis?: Record<string, unknown>; site?: Record<string, unknown>; http?: Record<string, unknown>; oidc?: Record<string, unknown>; };
+export type SettingField = { key: string; form: "llm" | "mail" | "restream" | "folders" | "store" | "speech" | "detector" | "address" | "oidc"; kind: "text" | "secret" | "number" | "switch" | "list" | "table"; description: string; choices: Array<string>; value: unknown; fixed_by: "file" | "environment" | null; };
+export type SettingsForms = { items: Array<SettingField>; next_cursor?: null; is_applying: boolean; undone: string; is_shared: boolean; };
+export type CheckOut = { name: string; ok: boolean; text: string; remedy?: string; };
+export type SettingsChecks = { items: Array<CheckOut>; next_cursor?: null; };
+export type LanguageModels = { items: Array<string>; next_cursor?: null; };
+export type LogLine = { time: string; level: string; process: string; message: string; };
+export type LogLines = { items: Array<LogLine>; next_cursor?: null; };
 export type TimeZoneOut = { timezone: string; source: "chosen" | "settings" | "machine"; default: string; is_default_set: boolean; };
 export type SignInOptions = { has_users: boolean; has_tenants: boolean; oidc: boolean; challenge: string; };
 export type InvitedOut = { tenant: string; name: string; kind: string; };
@@ -318,6 +328,7 @@ export type Operations = {
   find_streams: [{ url: string; onvif?: boolean; brand?: string; user?: string; password?: string; site?: string; }, FoundStreamsOut];
   find_sub_stream: [{ id: string; use?: "never" | "without_advice" | "always"; }, SubStreamOut];
   get_storage: [{ }, StorageOut];
+  import_frigate: [{ file: string; variables?: string; dry_run?: boolean; }, FrigateImportOut];
   get_card: [{ id: string; }, CardOut];
   get_controls: [{ id: string; }, ControlsOut];
   move_camera: [{ id: string; pan?: number; tilt?: number; zoom?: number; seconds?: number; }, null];
@@ -481,6 +492,12 @@ export type Operations = {
   follow_operation: [{ id: string; }, OperationOut | OperationStatus];
   get_privacy: [{ }, PrivacyOut];
   set_privacy: [{ plates?: boolean | null; routes?: boolean | null; }, PrivacyOut];
+  get_settings: [{ }, InstallationSettings];
+  change_settings: [{ llm?: Record<string, unknown>; mail?: Record<string, unknown>; rtsp?: Record<string, unknown>; storage?: Record<string, unknown>; analysis?: Record<string, unknown>; site?: Record<string, unknown>; http?: Record<string, unknown>; oidc?: Record<string, unknown>; }, InstallationSettings];
+  get_settings_forms: [{ }, SettingsForms];
+  test_settings: [{ form: "llm" | "mail" | "restream" | "folders" | "store" | "speech" | "detector" | "address" | "oidc"; changes?: InstallationSettings; }, SettingsChecks];
+  list_language_models: [{ llm?: Record<string, unknown>; mail?: Record<string, unknown>; rtsp?: Record<string, unknown>; storage?: Record<string, unknown>; analysis?: Record<string, unknown>; site?: Record<string, unknown>; http?: Record<string, unknown>; oidc?: Record<string, unknown>; }, LanguageModels];
+  get_log: [{ level?: "INFO" | "WARNING" | "ERROR"; text?: string; limit?: number; }, LogLines];
   get_timezone: [{ }, TimeZoneOut];
   set_timezone: [{ timezone: string; }, TimeZoneOut];
   get_sign_in_options: [{ }, SignInOptions];
@@ -551,6 +568,7 @@ export const ROUTES = {
   find_streams: ["POST", "/v1/cameras/probe"],
   find_sub_stream: ["POST", "/v1/cameras/{id}/sub-stream"],
   get_storage: ["GET", "/v1/storage"],
+  import_frigate: ["POST", "/v1/frigate-imports"],
   get_card: ["GET", "/v1/cameras/{id}/card"],
   get_controls: ["GET", "/v1/cameras/{id}/controls"],
   move_camera: ["POST", "/v1/cameras/{id}/ptz/move"],
@@ -714,6 +732,12 @@ export const ROUTES = {
   follow_operation: ["GET", "/v1/operations/{id}/stream"],
   get_privacy: ["GET", "/v1/privacy"],
   set_privacy: ["PUT", "/v1/privacy"],
+  get_settings: ["GET", "/v1/installation/settings"],
+  change_settings: ["PATCH", "/v1/installation/settings"],
+  get_settings_forms: ["GET", "/v1/installation/settings/forms"],
+  test_settings: ["POST", "/v1/installation/settings/test"],
+  list_language_models: ["POST", "/v1/installation/settings/language-models"],
+  get_log: ["GET", "/v1/installation/log"],
   get_timezone: ["GET", "/v1/timezone"],
   set_timezone: ["PUT", "/v1/timezone"],
   get_sign_in_options: ["GET", "/v1/session/options"],

@@ -5,6 +5,7 @@ import { hasFiles } from "../events/ImageSearch";
 import { t } from "../i18n";
 import { useShared } from "../session";
 import { announce, attempt } from "../ui/Dialog";
+import { importFrigate, isFrigateFile } from "../settings/cameras/ImportFrigate";
 import { openImport } from "./ImportDialog";
 import { currentJob, endJob, useImportJob } from "./importJob";
 import { droppedFiles } from "./videoFiles";
@@ -16,6 +17,7 @@ const hasVideos = (data: DataTransfer | null): data is DataTransfer =>
   hasFiles(data) && [...data.items].some(({ kind, type }) => kind === "file" && !type.startsWith("image/"));
 
 async function take(data: DataTransfer): Promise<void> {
+  if (data.files.length === 1 && isFrigateFile(data.files[0]!)) return importFrigate(data.files[0]);
   const files = await droppedFiles(data);
   if (currentJob().step === "importing") return announce(t("An import is running. Drop these files when it has ended."));
   if (currentJob().step === "done") endJob();

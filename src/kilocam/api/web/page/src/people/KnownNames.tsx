@@ -2,7 +2,7 @@
 import { api } from "../api";
 import { language, t } from "../i18n";
 import { PlateSettings } from "../settings/PlateSettings";
-import { Trouble } from "../ui/Form";
+import { Pending } from "../ui/Form";
 import { useLoad } from "../ui/useLoad";
 import { FaceSwitch } from "./FaceSwitch";
 import { PeopleList } from "./PeopleList";
@@ -20,7 +20,7 @@ export function KnownNames() {
     <>
       <p>{t("Give a face and a plate the same name. A search for it then finds the person or the car.")}</p>
       <h2>{t("Faces")}</h2>
-      <Trouble text={trouble} />
+      {(trouble || !data) && <Pending trouble={trouble} />}
       {data && <FaceSwitch settings={data} reload={reload} />}
       {data && <PeopleList canEnrol={!!data.cameras.length && data.has_model} />}
       <h2>{t("Number plates")}</h2>

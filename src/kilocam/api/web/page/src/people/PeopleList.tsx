@@ -5,7 +5,7 @@ import { ApiError, api, urlOf } from "../api";
 import { language, t } from "../i18n";
 import { PersonOut } from "../operations";
 import { announce, attempt, openDialog } from "../ui/Dialog";
-import { Field, Form, Trouble, Values } from "../ui/Form";
+import { Field, Form, Pending, Values } from "../ui/Form";
 import { IconButton } from "../ui/IconButton";
 import { useLoad } from "../ui/useLoad";
 import { withWaitingSites } from "./NameButton";
@@ -29,7 +29,7 @@ export function PeopleList({ canEnrol }: { canEnrol: boolean }) {
           <small>{t("Or choose “This is…” on the event of a person.")}</small>
         </div>
       )}
-      <Trouble text={trouble} />
+      {(trouble || !data) && <Pending trouble={trouble} />}
       <ul class="rows known-people">
         {data?.items.map((person) => (
           <li key={person.id} data-testid="known-person">

@@ -1,15 +1,15 @@
 // Who watched, exported or changed what. The address holds the search and the days.
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { Download } from "lucide-preact";
 import { AuditLines } from "../audit/AuditLines";
 import { IconButton } from "../ui/IconButton";
 import { fromInput } from "../format";
 import { iso, urlOf } from "../api";
 import { language, t } from "../i18n";
+import { useSettled } from "../ui/useSettled";
 import { setQuery, useRoute } from "../route";
 
 const DAY_MS = 86_400_000;
-const TYPING_MS = 300;
 
 /** When a day, or one some days later, begins on the clock of the page. Half-typed years are no days. */
 function beginOf(day: string, later = 0): string | undefined {
@@ -25,11 +25,7 @@ export function AuditLog() {
 function FilteredLog({ query }: { query: URLSearchParams }) {
   const read = (name: string) => query.get(name) ?? "";
   const [typed, setTyped] = useState({ text: read("text"), from: read("from"), to: read("to") });
-  const [{ text, from, to }, setChosen] = useState(typed);
-  useEffect(() => {
-    const timer = setTimeout(() => setChosen(typed), TYPING_MS);
-    return () => clearTimeout(timer);
-  }, [typed]);
+  const { text, from, to } = useSettled(typed);
   const field = (name: keyof typeof typed) => ({
     value: typed[name],
     onInput: ({ currentTarget: { value } }: { currentTarget: HTMLInputElement }) => {

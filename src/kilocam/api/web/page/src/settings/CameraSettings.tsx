@@ -1,6 +1,6 @@
 // All cameras: add, find, change and import them.
 import { useEffect, useState } from "preact/hooks";
-import { Cctv, FileDown, FileUp, Pencil, Plus } from "lucide-preact";
+import { ArrowDownUp, Cctv, FileDown, FileInput, FileUp, Pencil, Plus } from "lucide-preact";
 import { addCamera } from "./AddCamera";
 import { api, urlOf } from "../api";
 import { CameraOut } from "../operations";
@@ -9,6 +9,8 @@ import { EditCameras } from "./EditCameras";
 import { EmptyState } from "../ui/EmptyState";
 import { IconButton } from "../ui/IconButton";
 import { ImportCameras } from "./cameras/ImportCameras";
+import { importFrigate } from "./cameras/ImportFrigate";
+import { Menu } from "../ui/Menu";
 import { describeSpace } from "./storage/Forecast";
 import { matches } from "../live/LiveView";
 import { openDialog } from "../ui/Dialog";
@@ -63,8 +65,11 @@ export function CameraSettings() {
             setQuery({ find: currentTarget.value });
           }}
         />
-        <IconButton icon={FileUp} label={t("Import a list")} onClick={importCameras} />
-        <IconButton icon={FileDown} label={t("Export the list")} href={urlOf("export_cameras", {})} />
+        <Menu label={t("Import and export")} icon={ArrowDownUp}>
+          <IconButton icon={FileInput} label={t("Come from Frigate")} onClick={() => importFrigate()} showLabel />
+          <IconButton icon={FileUp} label={t("Import a list")} onClick={importCameras} showLabel />
+          <IconButton icon={FileDown} label={t("Export the list")} href={urlOf("export_cameras", {})} showLabel />
+        </Menu>
         {!!chosen.length && (
           <IconButton icon={Pencil} label={t("Change the chosen ones")} onClick={() => edit(chosen)} showLabel />
         )}

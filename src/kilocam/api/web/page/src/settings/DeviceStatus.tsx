@@ -1,6 +1,6 @@
 // What a camera says about itself over ONVIF, and whether its own detections arrive.
 import { api } from "../api";
-import { Trouble } from "../ui/Form";
+import { Pending, Trouble } from "../ui/Form";
 import { DeviceOut } from "../operations";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
@@ -33,7 +33,7 @@ function detectionWords({ subscribed, analysis = "usual" }: DeviceOut): string {
 
 export function DeviceStatus({ camera }: { camera: string }) {
   const { data, trouble } = useLoad(() => api("get_device", { id: camera }), [camera], RENEW_MS);
-  if (!data) return <Trouble text={trouble} />;
+  if (!data) return <Pending trouble={trouble} />;
   if (data.state === "off") return null;
   const name = [data.manufacturer, data.model].filter(Boolean).join(" ");
   const abilities = (data.features ?? []).flatMap((each) => ABILITIES[each] ?? []);

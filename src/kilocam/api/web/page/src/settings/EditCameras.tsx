@@ -11,7 +11,7 @@ import {
   optionsOf,
 } from "./CameraFields";
 import { announce, attempt } from "../ui/Dialog";
-import { Field, Form, Option, Trouble, Values } from "../ui/Form";
+import { Field, Form, Option, Pending, Values } from "../ui/Form";
 import { CameraOut, Operations } from "../operations";
 import { useShared } from "../session";
 import { CardFills } from "./CardFills";
@@ -114,7 +114,7 @@ export function EditCameras({ cameras }: { cameras: CameraOut[] }) {
   const { data, trouble } = useLoad(() => withSiteSettings(cameras));
   const shown = cameras.some(isSetUpAtSite) ? data : cameras;
   if (shown) return <CameraForm cameras={shown} />;
-  return trouble ? <Trouble text={trouble} /> : <p class="dim">{t("Loading…")}</p>;
+  return <Pending trouble={trouble} />;
 }
 
 function CameraForm({ cameras }: { cameras: CameraOut[] }) {
@@ -171,12 +171,6 @@ function CameraForm({ cameras }: { cameras: CameraOut[] }) {
         <p>{t("Empty fields stay as they are.")}</p>
       )}
       <GroupsField initial={initial.groups} />
-      <Field
-        name="labels"
-        label={t("Labels")}
-        initial={initial.labels}
-        hint={t("Further words to find a camera by")}
-      />
       {!cameras.some(({ url }) => url.startsWith("site:")) && (
         <Field label={t("Objects to detect")} {...choice("classes", CLASSES)} />
       )}
@@ -191,11 +185,11 @@ function CameraForm({ cameras }: { cameras: CameraOut[] }) {
             hint={t("Older footage is deleted, and undo does not bring it back.")}
           />
           {hasAddress && <Field label={t("Recording")} {...choice("enabled", ENABLED)} />}
-          {hasAddress && <Field label={t("If the machine is overloaded, analyse")} {...choice("weight", WEIGHTS)} />}
         </>
       )}
       {single && !isFixed && (
-        <>
+        <details>
+          <summary>{t("Address and login")}</summary>
           <Field
             name="url"
             label={t("Address")}
@@ -208,12 +202,22 @@ function CameraForm({ cameras }: { cameras: CameraOut[] }) {
             required={hasAddress}
           />
           <LoginFields />
-        </>
+        </details>
       )}
       {single && !cameras[0]!.url.startsWith("site:") && (
         <FilterFields camera={cameras[0]!} isFixed={declared} />
       )}
       {!isFixed && <OptionFields initial={initial} single={single} />}
+      <details>
+        <summary>{t("More settings")}</summary>
+        <Field
+          name="labels"
+          label={t("Labels")}
+          initial={initial.labels}
+          hint={t("Further words to find a camera by")}
+        />
+        {hasAddress && !isFixed && <Field label={t("If the machine is overloaded, analyse")} {...choice("weight", WEIGHTS)} />}
+      </details>
       {hasStreams && (
         <details>
           <summary>{t("What its streams cost")}</summary>

@@ -1,7 +1,7 @@
 // The machines of the installation: their load and problems; drain, resume and remove them.
 import { api } from "../api";
 import { announce, attempt } from "../ui/Dialog";
-import { Trouble } from "../ui/Form";
+import { Pending, Trouble } from "../ui/Form";
 import { formatMoment } from "../format";
 import { MachineOut } from "../operations";
 import { useLoad } from "../ui/useLoad";
@@ -36,7 +36,7 @@ export function MachineSettings() {
   const machines = data?.items ?? [];
   return (
     <>
-      <Trouble text={trouble} />
+      {(trouble || !data) && <Pending trouble={trouble} />}
       {data?.problems.map((text) => <Trouble key={text} text={text} />)}
       <ul class="rows machines">
         {machines.map((machine) => (

@@ -1,7 +1,7 @@
 // The models that come from their makers: their state on each machine; add and remove them.
 import { api } from "../api";
 import { announce, attempt } from "../ui/Dialog";
-import { Trouble } from "../ui/Form";
+import { Pending, Trouble } from "../ui/Form";
 import { formatBytes } from "../format";
 import { CatalogueModelList, CatalogueModelOut, MachineModelOut } from "../operations";
 import { runOperation } from "../operations/runOperation";
@@ -56,12 +56,16 @@ export function ModelSettings() {
   const { data, trouble, reload } = useLoad(() => api("list_model_catalogue", {}), [], RENEW_MS);
   const { problem, items: loaded } = useLoad(() => api("list_models", {}), [], PROBLEM_MS).data ?? {};
   const speechModel = loaded?.find(({ role }) => role === "listener")?.name;
-  if (!data) return <Trouble text={trouble} />;
+  if (!data) return <Pending trouble={trouble} />;
   const machines = data.items[0]?.machines ?? [];
   const detectorHint = ({ name, state }: CatalogueModelOut) =>
     loaded?.some((each) => each.name === name && ["current", "promoted"].includes(each.role))
       ? t("It detects objects now.")
-      : state === "installed" && t("To use it, set {0} and restart Kilocam.", `analysis.detector = "${name}"`);
+      : state === "installed" && data.may_change && (
+          <a class="link" href="#/settings/detector">
+            {t("Choose it as the detector.")}
+          </a>
+        );
   return (
     <>
       <p class="dim">{t("Each model comes from the source that is shown with it. Your pictures stay here, and recording goes on.")}</p>
@@ -88,7 +92,7 @@ export function ModelSettings() {
       {data.may_change && machines.length === 1 && !data.read_only_machines.length && <AddDetector onAdded={reload} />}
       <p class="dim">
         {speechModel && t("{0} transcribes speech.", speechModel)}{" "}
-        {t("Kilocam uses the best installed speech model, unless analysis.speech_model names another.")}
+        {t("Kilocam uses the best installed speech model, unless you choose another under Server.")}
       </p>
     </>
   );

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { Monitor, Pencil, UserPlus } from "lucide-preact";
 import { api } from "../api";
 import { announce, attempt, openDialog } from "../ui/Dialog";
-import { Check, Choices, Field, Form, Option, Trouble, Values, cameraOptions, plain } from "../ui/Form";
+import { Check, Choices, Field, Form, Option, Pending, Values, cameraOptions, plain } from "../ui/Form";
 import { IconButton } from "../ui/IconButton";
 import { formatWhen } from "../format";
 import { LinkToSend } from "../ui/LinkToSend";
@@ -64,7 +64,7 @@ export function PeopleSettings() {
           showLabel
         />
       </div>
-      <Trouble text={trouble} />
+      {(trouble || !data) && <Pending trouble={trouble} />}
       <ul class="rows">
         {data?.items.map((user) => (
           <li key={user.id}>

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { BellRing, Download, QrCode, Send } from "lucide-preact";
 import { announce, attempt } from "../ui/Dialog";
 import { api, urlOf } from "../api";
-import { Field, Form, Trouble } from "../ui/Form";
+import { Field, Form, Pending, Trouble } from "../ui/Form";
 import { HttpsOut } from "../operations";
 import { IconButton } from "../ui/IconButton";
 import { isLocalPage, QrCode as Code } from "../ui/LinkToSend";
@@ -15,7 +15,7 @@ export function PhoneSettings() {
   const { session } = useShared();
   const { data: https, trouble, reload } = useLoad(() => api("get_https", {}));
   const [isJustOpened, setJustOpened] = useState(false);
-  if (!https) return <Trouble text={trouble} />;
+  if (!https) return <Pending trouble={trouble} />;
   const url = location.protocol === "https:" && !isLocalPage ? location.origin : https.url;
   const listenAt = async (listen: string) => {
     await api("set_https", { listen });
@@ -34,13 +34,15 @@ export function PhoneSettings() {
       ) : https.may_change ? (
         <Form submit={t("Turn HTTPS on")} onSubmit={({ text }) => listenAt(text("listen").trim())}>
           <p>{t("With HTTPS, devices that reach this machine can open Kilocam. They still have to sign in.")}</p>
-          <Field
-            name="listen"
-            label={t("Address and port")}
-            initial={https.listen || "0.0.0.0:8443"}
-            hint={t("0.0.0.0 stands for all networks of this machine.")}
-            required
-          />
+          <details>
+            <summary>{t("More settings")}</summary>
+            <Field
+              name="listen"
+              label={t("Address and port")}
+              initial={https.listen || "0.0.0.0:8443"}
+              hint={t("0.0.0.0 stands for all networks of this machine.")}
+            />
+          </details>
         </Form>
       ) : (
         <p>{t("Phones need HTTPS. The owner of this installation can turn it on.")}</p>

@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import { api } from "../api";
 import { announce, attempt, closeDialog, openDialog } from "../ui/Dialog";
-import { Field, Form, Trouble, Values, newId } from "../ui/Form";
+import { Field, Form, Pending, Trouble, Values, newId } from "../ui/Form";
 import { ListedPlate, PlateListDetails } from "../operations";
 import { CheckedText, PlatePreview, PlateText, checkText } from "./PlatePreview";
 import { useLoad } from "../ui/useLoad";
@@ -34,7 +34,7 @@ export function PlateSettings() {
           {t("Add a list")}
         </button>
       </div>
-      <Trouble text={trouble} />
+      {(trouble || !data) && <Pending trouble={trouble} />}
       <ul class="rows">
         {data?.items.map(({ id, name, count }) => (
           <li key={id}>

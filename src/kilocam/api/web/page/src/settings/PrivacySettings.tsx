@@ -1,14 +1,14 @@
 // The switches for functions that can identify people.
 import { useState } from "preact/hooks";
 import { api } from "../api";
-import { Check, Form, Trouble } from "../ui/Form";
+import { Check, Form, Pending } from "../ui/Form";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
 
 export function PrivacySettings() {
   const { data: present, trouble } = useLoad(() => api("get_privacy", {}));
   const [saved, setSaved] = useState(false);
-  if (!present) return <Trouble text={trouble} />;
+  if (!present) return <Pending trouble={trouble} />;
   return (
     <div class="narrow form" onInput={() => setSaved(false)}>
       <Form
@@ -25,7 +25,7 @@ export function PrivacySettings() {
         <Check name="routes" label={t("Follow people and vehicles")} initial={present.routes} />
         <small class="dim">{t("Off: routes, similar events and search by a picture are refused.")}</small>
         <p>
-          <a href="#/settings/names">{t("Faces are switched on for each camera, in Known names.")}</a>
+          <a href="#/settings/names">{t("Faces are switched on for each camera, in Known people.")}</a>
         </p>
       </Form>
     </div>

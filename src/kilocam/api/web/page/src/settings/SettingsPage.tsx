@@ -13,6 +13,9 @@ import { PeopleSettings } from "./PeopleSettings";
 import { PhoneSettings } from "./PhoneSettings";
 import { KnownNames } from "../people/KnownNames";
 import { PrivacySettings } from "./PrivacySettings";
+import { FORMS, FormName } from "./server/words";
+import { ServerForm, ServerSettings } from "./server/ServerSettings";
+import { ServerLog } from "./server/ServerLog";
 import { StorageSettings } from "./StorageSettings";
 import { TimeZoneSettings } from "./TimeZoneSettings";
 import { SessionOut } from "../operations";
@@ -22,20 +25,21 @@ import { t } from "../i18n";
 import "./settings.css";
 
 function partsFor(session: SessionOut) {
-  const [operates, isAdmin] = [isOperator(session), session.role === "admin"];
+  const [operates, isAdmin, managesAll] = [isOperator(session), session.role === "admin", !!session.manages_installation];
   const parts = [
     ["cameras", t("Cameras"), icons.Cctv, CameraSettings, operates],
     ["storage", t("Storage"), icons.HardDrive, StorageSettings, operates],
-    ["names", t("Known names"), icons.ScanFace, KnownNames, operates],
+    ["names", t("Known people"), icons.ScanFace, KnownNames, operates],
     ["models", t("Models"), icons.ScanEye, ModelSettings, isAdmin && ownsInstallation(session)],
-    ["people", t("People"), icons.Users, PeopleSettings, isAdmin],
+    ["server", t("Server"), icons.Server, ServerSettings, managesAll],
+    ["people", t("Users"), icons.Users, PeopleSettings, isAdmin],
     ["privacy", t("Privacy"), icons.EyeOff, PrivacySettings, isAdmin],
     ["time", t("Time zone"), icons.Clock, TimeZoneSettings, isAdmin],
     ["outputs", t("Outputs"), icons.Webhook, OutputSettings, isAdmin],
     ["tokens", t("Tokens"), icons.KeyRound, TokenSettings, isAdmin],
     ["doorbells", t("Doorbells"), icons.BellRing, EventAddressSettings, isAdmin],
-    // Users belong to a tenant; machines are for the administrator of the installation.
-    ["machines", t("Machines"), icons.Server, MachineSettings, isAdmin && !session.user],
+    ["machines", t("Machines"), icons.Network, MachineSettings, managesAll],
+    ["log", t("Log"), icons.Logs, ServerLog, managesAll],
     ["audit", t("Audit log"), icons.ScrollText, AuditLog, isAdmin],
     ["account", t("My account"), icons.CircleUser, AccountSettings, true],
     ["phone", t("Phone"), icons.Smartphone, PhoneSettings, true],
@@ -48,7 +52,8 @@ export function SettingsPage({ part }: { part: string }) {
   const { session } = useShared();
   const isPhone = useMedia(PHONE);
   const parts = partsFor(session);
-  const wanted = part === "plates" ? "names" : part; // its address in release 0.3
+  const form = session.manages_installation && Object.hasOwn(FORMS, part) ? (part as FormName) : undefined;
+  const wanted = form ? "server" : part === "plates" ? "names" : part; // its address in release 0.3
   const shown = parts.find(({ id }) => id === wanted) ?? (isPhone ? undefined : parts[0]);
   return (
     <div class="settings">
@@ -71,10 +76,11 @@ export function SettingsPage({ part }: { part: string }) {
       {shown && (
         <section class="form settings-part" key="part">
           <div class="bar">
-            {isPhone && <IconButton icon={icons.ChevronLeft} label={t("All settings")} href="#/settings" />}
-            <h1>{shown.title}</h1>
+            {form && <IconButton icon={icons.ChevronLeft} label={shown.title} href="#/settings/server" />}
+            {isPhone && !form && <IconButton icon={icons.ChevronLeft} label={t("All settings")} href="#/settings" />}
+            <h1>{form ? FORMS[form].title : shown.title}</h1>
           </div>
-          <shown.Content />
+          {form ? <ServerForm key={form} name={form} /> : <shown.Content />}
         </section>
       )}
     </div>

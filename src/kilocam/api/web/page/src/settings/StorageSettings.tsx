@@ -4,6 +4,9 @@ import { api } from "../api";
 import { announce } from "../ui/Dialog";
 import { DefaultRetention } from "./storage/DefaultRetention";
 import { Exceptions } from "./storage/Exceptions";
+import { FORMS } from "./server/words";
+import { IconButton } from "../ui/IconButton";
+import { useShared } from "../session";
 import { Trouble } from "../ui/Form";
 import { formatBytes } from "../format";
 import { formatDays } from "./storage/durations";
@@ -13,6 +16,7 @@ import { t } from "../i18n";
 const RENEW_MS = 5000;
 
 export function StorageSettings() {
+  const { session } = useShared();
   const [round, setRound] = useState(0);
   const { data: space } = useLoad(() => api("get_retention", {}), [], RENEW_MS);
   const saved = () => {
@@ -45,6 +49,13 @@ export function StorageSettings() {
         </ul>
       )}
       <Exceptions round={round} />
+      {session.manages_installation && (
+        <div class="bar">
+          {(["folders", "store"] as const).map((name) => (
+            <IconButton key={name} icon={FORMS[name].Icon} label={FORMS[name].title} href={`#/settings/${name}`} showLabel />
+          ))}
+        </div>
+      )}
     </>
   );
 }

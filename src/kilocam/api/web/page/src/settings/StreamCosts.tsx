@@ -1,6 +1,6 @@
 // Which stream of a camera costs what, which one is recorded and analysed, and where other programs read them.
 import { api } from "../api";
-import { Trouble } from "../ui/Form";
+import { Pending, Trouble } from "../ui/Form";
 import { formatBitrate, formatBytes } from "../format";
 import { CameraStreamOut, CameraStreamsOut } from "../operations";
 import { useLoad } from "../ui/useLoad";
@@ -42,7 +42,7 @@ export function RestreamAddresses({ camera }: { camera: string }) {
 
 export function StreamCosts({ camera }: { camera: string }) {
   const { data, trouble } = useLoad(() => api("get_streams", { id: camera }), [camera], RENEW_MS);
-  if (!data) return <Trouble text={trouble} />;
+  if (!data) return <Pending trouble={trouble} />;
   const problem = data.items.find(({ name }) => name === "sub")?.reason;
   const fallsBack = data.items.some(({ name, analysed }) => name === "main" && analysed);
   return (

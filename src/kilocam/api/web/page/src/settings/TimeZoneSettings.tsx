@@ -2,7 +2,7 @@
 import { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { api } from "../api";
-import { Field, Form, Option, Trouble, Values } from "../ui/Form";
+import { Field, Form, Option, Pending, Values } from "../ui/Form";
 import { BROWSER_ZONE, describeClock, differsFromBrowser, ianaName, zoneLabel } from "../format";
 import { FromFile } from "./FromFile";
 import { TimeZoneOut } from "../operations";
@@ -39,7 +39,7 @@ const saveTimeZone = (zone: string, { default: fallback, is_default_set }: TimeZ
 export function TimeZoneForm({ next, beside }: { next?: string; beside?: ComponentChildren }) {
   const { session } = useShared();
   const { data: present, trouble } = useLoad(() => api("get_timezone", {}));
-  if (!present) return <Trouble text={trouble} />;
+  if (!present) return <Pending trouble={trouble} />;
   const isFixed = present.source === "settings" && ownsInstallation(session);
   const content = (
     <>

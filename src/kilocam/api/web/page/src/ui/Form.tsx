@@ -28,9 +28,13 @@ export function Trouble({ text, id }: { text: string; id?: string }) {
   );
 }
 
+/** Stands in for data that has not come, so that a list never looks empty before it is known. */
+export const Pending = ({ trouble }: { trouble: string }) =>
+  trouble ? <Trouble text={trouble} /> : <p class="dim" role="status">{t("Loading…")}</p>;
+
 type FormProps = {
   submit: string;
-  onSubmit: (values: Values) => Promise<unknown>;
+  onSubmit: (values: Values) => Promise<unknown>; // the values have the name of the pressed button
   beside?: ComponentChildren; // further buttons
   children?: ComponentChildren;
 };
@@ -38,15 +42,18 @@ type FormProps = {
 export function Form({ submit, onSubmit, beside, children }: FormProps) {
   const [refusal, setRefusal] = useState(NONE);
   const [busy, setBusy] = useState(false);
-  const send = async (form: HTMLFormElement) => {
+  const send = async (form: HTMLFormElement, button: HTMLElement | null) => {
     setBusy(true);
     setRefusal(NONE);
     try {
-      await onSubmit(new Values(form));
+      const values = new Values(form);
+      if (button instanceof HTMLButtonElement && button.name) values.set(button.name, "");
+      await onSubmit(values);
     } catch (error) {
       const [first] = error instanceof ApiError ? error.fields : [];
-      const field = first?.field.split(".")[0] ?? "";
-      const input = form.querySelector<HTMLElement>(`[data-field="${CSS.escape(field)}"]`);
+      const find = (name = "") => form.querySelector<HTMLElement>(`[data-field="${CSS.escape(name)}"]`);
+      const input = find(first?.field) ?? find(first?.field.split(".")[0]);
+      const field = input?.dataset.field ?? "";
       setRefusal(
         input ? { field, message: first!.message } : { field: "", message: (error as Error).message },
       );
@@ -61,7 +68,7 @@ export function Form({ submit, onSubmit, beside, children }: FormProps) {
       aria-busy={busy}
       onSubmit={(event) => {
         event.preventDefault();
-        if (!busy) void send(event.currentTarget);
+        if (!busy) void send(event.currentTarget, event.submitter);
       }}
     >
       <RefusalContext.Provider value={refusal}>{children}</RefusalContext.Provider>
@@ -83,12 +90,13 @@ export const labelsOf = (values: string[], options: Option[]): string[] =>
 
 type FieldProps = Pick<
   JSX.IntrinsicElements["input"],
-  "required" | "placeholder" | "autocomplete" | "min" | "max" | "step" | "accept" | "inputMode"
+  "required" | "placeholder" | "autocomplete" | "min" | "max" | "step" | "accept" | "inputMode" | "disabled"
 > & {
   name: string;
   label: string;
   type?: string;
-  hint?: string;
+  hint?: ComponentChildren;
+  suggestions?: string[];
   initial?: string;
   options?: readonly Option[]; // makes it a list to choose from
   onValue?: (value: string) => void;
@@ -100,6 +108,7 @@ export function Field({
   hint,
   initial,
   options,
+  suggestions,
   onValue,
   type = "text",
   ...others
@@ -110,6 +119,7 @@ export function Field({
   const shared = {
     id,
     name,
+    disabled: others.disabled,
     "data-field": name,
     "aria-invalid": field === name,
     "aria-describedby": field === name || hint ? `${id}-note` : undefined,
@@ -130,9 +140,16 @@ export function Field({
           ))}
         </select>
       ) : type === "lines" ? (
-        <textarea {...shared} value={value} rows={2} required={others.required} />
+        <textarea {...shared} value={value} rows={2} required={others.required} placeholder={others.placeholder} spellcheck={!others.placeholder} />
       ) : (
-        <input {...shared} {...others} type={type as "text"} defaultValue={initial} spellcheck={false} />
+        <input {...shared} {...others} type={type as "text"} defaultValue={initial} spellcheck={false} list={suggestions && `${id}-list`} />
+      )}
+      {suggestions && (
+        <datalist id={`${id}-list`}>
+          {suggestions.map((each) => (
+            <option key={each} value={each} />
+          ))}
+        </datalist>
       )}
       {field === name ? (
         <Trouble text={message} id={`${id}-note`} />

@@ -1,8 +1,9 @@
 // The step of the first run that adds cameras, and shows them live.
-import { FileUp, Plus } from "lucide-preact";
+import { FileInput, FileUp, Plus } from "lucide-preact";
 import { addCamera } from "../settings/AddCamera";
 import { IconButton } from "../ui/IconButton";
 import { importCameras } from "../settings/CameraSettings";
+import { importFrigate } from "../settings/cameras/ImportFrigate";
 import { LiveVideo } from "../live/LiveView";
 import type { StepProps } from "./WelcomePage";
 import { useShared } from "../session";
@@ -40,7 +41,8 @@ export function CameraStep({ next, beside }: StepProps) {
           onClick={addCamera}
           showLabel
         />
-        <IconButton icon={FileUp} label={t("Import a list")} onClick={importCameras} />
+        <IconButton icon={FileInput} label={t("Come from Frigate")} onClick={() => importFrigate()} showLabel />
+        <IconButton icon={FileUp} label={t("Import a list")} onClick={importCameras} showLabel />
         {!hasAny && beside}
       </div>
     </>

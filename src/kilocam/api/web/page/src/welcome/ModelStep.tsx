@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { api } from "../api";
 import { ANSWERED } from "../settings/ModelOffer";
 import { ChangeLimits, LANGUAGE_MODEL, MachineState, PURPOSES, RENEW_MS, isOffered, mayChange } from "../settings/ModelSettings";
-import { Form, Trouble, toggled } from "../ui/Form";
+import { Form, Pending, toggled } from "../ui/Form";
 import type { StepProps } from "./WelcomePage";
 import { formatBytes } from "../format";
 import { useLoad } from "../ui/useLoad";
@@ -14,7 +14,7 @@ const OPTIONAL = ["whisper-base", LANGUAGE_MODEL];
 export function ModelStep({ next, beside }: StepProps) {
   const { data, trouble } = useLoad(() => api("list_model_catalogue", {}), [], RENEW_MS);
   const [unwanted, setUnwanted] = useState(OPTIONAL);
-  if (!data) return <Trouble text={trouble} />;
+  if (!data) return <Pending trouble={trouble} />;
   const models = data.items.filter(({ name, is_own }) => !is_own && (isOffered(name) || OPTIONAL.includes(name)));
   const open = models.filter((each) => ["available", "failed"].includes(each.state) && mayChange(data, each));
   const wanted = open.filter(({ name }) => !unwanted.includes(name));

@@ -9,7 +9,7 @@ import { FirstAdministrator } from "../account/Invitation";
 import { ModelStep } from "./ModelStep";
 import { PhoneSettings } from "../settings/PhoneSettings";
 import { TimeZoneForm } from "../settings/TimeZoneSettings";
-import { Trouble } from "../ui/Form";
+import { Pending } from "../ui/Form";
 import { ownsInstallation, useShared } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
@@ -81,7 +81,7 @@ function StorageStep({ next, beside }: StepProps) {
 
 function AccountStep({ next, beside }: StepProps) {
   const { data, trouble } = useLoad(() => api("list_users", {}));
-  if (!data) return <Trouble text={trouble} />;
+  if (!data) return <Pending trouble={trouble} />;
   if (!data.items.length) return <FirstAdministrator {...{ next, beside }} />;
   return (
     <>

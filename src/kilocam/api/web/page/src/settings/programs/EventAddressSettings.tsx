@@ -5,7 +5,7 @@ import { announce, attempt, openDialog } from "../../ui/Dialog";
 import { CopyField } from "../../ui/CopyField";
 import { EmptyState } from "../../ui/EmptyState";
 import { EventAddressOut, NewEventAddressOut } from "../../operations";
-import { Field, Form, Option, Trouble, Values, cameraOptions } from "../../ui/Form";
+import { Field, Form, Option, Pending, Values, cameraOptions } from "../../ui/Form";
 import { IconButton } from "../../ui/IconButton";
 import { formatDate } from "../../format";
 import { isLocalPage } from "../../ui/LinkToSend";
@@ -30,7 +30,7 @@ export function EventAddressSettings() {
       address.class,
       t("Created: {0}", formatDate(Date.parse(address.created))),
     ].join(" · ");
-  if (!data) return <Trouble text={trouble} />;
+  if (!data) return <Pending trouble={trouble} />;
   if (!data.items.length)
     return (
       <EmptyState icon={BellRing} title={t("No addresses yet")}>

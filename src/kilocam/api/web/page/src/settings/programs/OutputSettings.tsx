@@ -7,7 +7,7 @@ import { FromFile } from "../FromFile";
 import { IconButton } from "../../ui/IconButton";
 import { KINDS, OutputForm } from "./OutputForm";
 import { OutputOut, StreamOut } from "../../operations";
-import { Trouble } from "../../ui/Form";
+import { Pending, Trouble } from "../../ui/Form";
 import { className } from "../../ui/classes";
 import { formatWhen } from "../../format";
 import { attempt, openDialog } from "../../ui/Dialog";
@@ -27,7 +27,7 @@ const STATES: Record<StreamOut["state"], [text: string, mood: string]> = {
 export function OutputSettings() {
   const { data, trouble, reload } = useLoad(() => api("list_outputs", {}), [], RENEW_MS);
   const hasRegions = useShared().sites?.some((each) => each.events === "stay");
-  if (!data) return <Trouble text={trouble} />;
+  if (!data) return <Pending trouble={trouble} />;
   const edit = (output?: OutputOut) =>
     openDialog(output?.name ?? t("New output"), <OutputForm {...{ output, reload }} kinds={data.kinds} />);
   const offer = <IconButton icon={Plus} label={t("New output")} class="main" onClick={() => edit()} showLabel />;

@@ -5,7 +5,7 @@ import { api } from "../../api";
 import { announce, attempt, openDialog } from "../../ui/Dialog";
 import { CopyField } from "../../ui/CopyField";
 import { EmptyState } from "../../ui/EmptyState";
-import { Field, Form, Option, Trouble, Values } from "../../ui/Form";
+import { Field, Form, Option, Pending, Values } from "../../ui/Form";
 import { IconButton } from "../../ui/IconButton";
 import { Operations, TokenList, TokenOut } from "../../operations";
 import { ROLE_HINTS } from "../PeopleSettings";
@@ -53,7 +53,7 @@ export function TokenSettings() {
   const add = () => openDialog(t("New token"), <TokenForm reload={reload} />);
   const offer = <IconButton icon={Plus} label={t("New token")} class="main" onClick={add} showLabel />;
   const purpose = t("A token lets a program, an assistant or a site use Kilocam.");
-  if (!tokens) return <Trouble text={trouble} />;
+  if (!tokens) return <Pending trouble={trouble} />;
   if (!tokens.length)
     return (
       <EmptyState icon={KeyRound} title={t("No tokens yet")}>

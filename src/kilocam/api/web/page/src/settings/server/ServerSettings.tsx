@@ -1,0 +1,63 @@
+// The settings of the server: the list of their forms, and one form.
+import { ChevronRight } from "lucide-preact";
+import { useState } from "preact/hooks";
+import { api } from "../../api";
+import { Pending, Trouble } from "../../ui/Form";
+import { SettingsForm } from "./SettingsForm";
+import { FORMS, FormName } from "./words";
+import { textOf } from "./fieldText";
+import { useLoad } from "../../ui/useLoad";
+import { t } from "../../i18n";
+import "./server.css";
+
+const APPLYING_MS = 1000;
+
+/** It asks again while processes restart; the one that answers is among them. */
+const useForms = () =>
+  useLoad(
+    () => api("get_settings_forms", {}),
+    [],
+    (loaded) => (!loaded || loaded.is_applying ? APPLYING_MS : 0),
+  );
+
+export function ServerSettings() {
+  const { data, trouble } = useForms();
+  if (!data) return <Pending trouble={trouble} />;
+  return (
+    <ul class="rows server-forms">
+      {Object.entries(FORMS).map(([name, { title, Icon, summary }]) => (
+        <li key={name}>
+          <a href={`#/settings/${name}`}>
+            <Icon aria-hidden="true" />
+            <b>{title}</b>
+            <small>{textOf(data.items.find(({ key }) => key === summary)!).replaceAll("\n", ", ") || t("Off")}</small>
+            <ChevronRight aria-hidden="true" />
+          </a>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+export function ServerForm({ name }: { name: FormName }) {
+  const { data, trouble, reload } = useForms();
+  const [before, setBefore] = useState<typeof data>(); // as it was at the last saving
+  if (!data) return <Pending trouble={trouble} />;
+  const fields = data.items.filter(({ form }) => form === name);
+  const isApplying = data.is_applying || data === before;
+  const saved = () => {
+    setBefore(data);
+    reload();
+  };
+  return (
+    <div class="narrow form">
+      <p class="dim">{FORMS[name].about}</p>
+      {data.is_shared && <p>{t("This installation has several machines. Set these keys in the settings file of each, and restart it.")}</p>}
+      <SettingsForm key={JSON.stringify(fields)} {...{ name, fields }} isShared={data.is_shared} onSaved={saved} />
+      <p role="status" class="server-state">
+        {isApplying ? t("Applying the change…") : before && !data.undone && t("Saved, and in use.")}
+      </p>
+      {!isApplying && data.undone && <Trouble text={t("The last change was undone: {0}", data.undone)} />}
+    </div>
+  );
+}

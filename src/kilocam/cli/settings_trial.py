@@ -1,0 +1,84 @@
+"""Runs the checks of `kilocam doctor` for the web UI, on settings that are not saved yet.
+
+It is a process of its own, because checks load models and may wait for a disk that hangs. The
+request comes on standard input, and each result is a line of JSON.
+"""
+
+import json
+import os
+import sys
+from collections.abc import Collection, Iterator
+from dataclasses import asdict, replace
+from pathlib import Path
+
+from kilocam.cli.check_result import CheckResult
+from kilocam.cli.doctor import examine_form
+from kilocam.cli.doctor_network import examine_mail
+from kilocam.cli.settings_check import check_settings
+from kilocam.core import ConfigError
+from kilocam.core.settings.forms import form_keys
+from kilocam.recording.log import DiskIdentities, prepare_paths
+from kilocam.run.installation.installation import Installation
+from kilocam.run.supervisor.exec_wrapper import die_with_parent
+
+_NICE = 5
+_GUARDED = {
+    "rtsp.listen": "restream",
+    "rtsp.tls_listen": "restream",
+    "analysis.detector": "detector",
+    "analysis.accelerator": "detector",
+    "analysis.canary": "canary",
+    "analysis.likeness": "likeness",
+    "analysis.speech_model": "speech",
+}
+"""The check that a new value must pass. The processes would start with it, but not work."""
+
+
+def find_obstacles(installation: Installation, keys: Collection[str]) -> Iterator[CheckResult]:
+    """Why changed keys are refused; each result has the name of a key. Creates new folders."""
+    key = "analysis.classes"
+    try:
+        check_settings(installation.settings)
+        key = "storage.path"
+        if key in keys:
+            _prepare_folders(installation)
+    except ConfigError as error:
+        yield CheckResult(name=key, ok=False, text=str(error))
+    guarded = {check: key for key, check in _GUARDED.items() if key in keys}
+    for form in {form_keys()[key] for key in guarded.values()}:
+        failed = (e for e in examine_form(form, installation) if not e.ok and e.name in guarded)
+        yield from (replace(each, name=guarded[each.name]) for each in failed)
+
+
+def _prepare_folders(installation: Installation) -> None:
+    """A folder that was used before may be on a disk that is away."""
+    marks, seen = DiskIdentities(installation.data.storage_marks), list[Path]()
+    for path in installation.footage:
+        if not path.is_absolute():
+            raise ConfigError(f"storage path {path}: write the whole path, such as /mnt/footage")
+        if path.resolve() in seen:
+            raise ConfigError(f"storage path {path} is named twice: remove one")
+        seen.append(path.resolve())
+    for path in installation.footage:
+        if not marks.was_used(path):
+            prepare_paths([path], marks=marks)
+
+
+def main() -> None:
+    """Test a `form`, or without one find the obstacles to changed `keys`."""
+    request = json.load(sys.stdin)
+    die_with_parent(request["parent"])
+    os.nice(_NICE)
+    installation, form = Installation.from_json(request["config"]), request["form"]
+    if form == "mail":
+        results = examine_mail(installation.settings, sends=True)
+    elif form:
+        results = examine_form(form, installation)
+    else:
+        results = find_obstacles(installation, request["keys"])
+    for each in results:
+        print(json.dumps(asdict(each)), flush=True)  # noqa: T201 - the API reads it
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,1 @@
+"""Settings that the administrator of the installation changes in the web UI."""

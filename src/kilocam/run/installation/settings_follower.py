@@ -1,0 +1,51 @@
+"""Applies the changes that the web UI makes to the settings, and undoes those that fail."""
+
+import asyncio
+import logging
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+
+from kilocam.core import RetryDelay
+from kilocam.core.failures import TASK_FAILING, LastingFailure
+from kilocam.fleet.settings.stored_settings import SealedValues
+from kilocam.run.installation.installation import Installation
+from kilocam.run.supervisor.child_spec import ChildSpec
+from kilocam.run.supervisor.status import without_secrets
+from kilocam.run.supervisor.supervisor import Supervisor
+
+_TASK = "applying the settings of the web UI"
+_EVERY_S = 1.0
+_log = logging.getLogger(__name__)
+
+
+async def follow_settings(
+    installation: Installation,
+    stages_of: Callable[[Installation], Sequence[Sequence[ChildSpec]]],
+    supervisor: Supervisor,
+) -> None:
+    """Work until cancelled."""
+    stored, checked = installation.stored_settings, SealedValues()
+    left_out = LastingFailure(TASK_FAILING, "machines", "reading the settings", after_s=0)
+
+    async def run_with(values: SealedValues) -> str | None:
+        settings, problems = await asyncio.to_thread(stored.usable, values)
+        if problems and values is not checked:
+            return problems[0]
+        stages = await asyncio.to_thread(stages_of, replace(installation, settings=settings))
+        return await supervisor.replace(stages)
+
+    async def follow() -> None:
+        nonlocal checked
+        state = await asyncio.to_thread(stored.read)
+        if state.accepted != checked:
+            _, problems = await asyncio.to_thread(stored.usable, checked := state.accepted)
+            text = f"{'; '.join(problems)}; enter these settings again in the web UI"
+            left_out.update(text if problems else "")
+        if state.on_trial is None or (failure := await run_with(state.on_trial)) is None:
+            return
+        if failure := without_secrets(failure):
+            _log.warning("a change of the settings is undone: %s", failure)
+            await run_with(checked)
+        await asyncio.to_thread(stored.end_trial, state.on_trial, failure)
+
+    await RetryDelay(_log, _TASK, first_s=_EVERY_S, longest_s=10).repeat(follow, every_s=_EVERY_S)
