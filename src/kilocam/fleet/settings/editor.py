@@ -84,4 +84,5 @@ class SettingsEditor:
             limit.cancel()
             process.kill()
             with suppress(TimeoutError):  # a disk that hangs may hold it
-                await asyncio.wait_for(process.wait(), _END_S)
+                async with asyncio.timeout(_END_S):
+                    await process.wait()
