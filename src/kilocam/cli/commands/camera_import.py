@@ -10,11 +10,9 @@ from typing import Any
 
 import click
 
-from kilocam.cameras.setup.frigate.import_report import parse_variables
 from kilocam.cli.api_client import ApiClient, ServerError, one_line
 from kilocam.cli.options import client_options, tenant_option
 from kilocam.core import ConfigError
-from kilocam.fleet.access import Problem
 
 _FILE = click.Path(dir_okay=False, path_type=Path)
 _CAMERAS_KEY = re.compile(rb'^cameras:|"cameras"\s*:', re.MULTILINE)
@@ -56,10 +54,10 @@ def import_(
     if file.suffix.lower() in (".yml", ".yaml", ".json") or _CAMERAS_KEY.search(data):
         if site:
             raise ConfigError("--site needs a CSV list: import Frigate's settings at the site")
-        variables = parse_variables(_read(env_file).decode("utf-8", "replace") if env_file else "")
+        variables = _read(env_file).decode("utf-8", "replace") if env_file else ""
         # As in Frigate. A file from elsewhere must not send other secrets to its addresses.
         exported = {name: e for name, e in os.environ.items() if name.startswith("FRIGATE_")}
-        importer.import_frigate(data, exported | variables)
+        importer.import_frigate(data, exported, variables)
     else:
         importer.import_csv(data, site)
     counts = ", ".join(f"{count} {result}" for result, count in sorted(importer.results.items()))
@@ -115,19 +113,22 @@ class _Importer:
             click.echo(one_line(note))
         _print_left_out(report["ignored_columns"])
 
-    def import_frigate(self, data: bytes, environment: Mapping[str, str]) -> None:
+    def import_frigate(self, data: bytes, environment: Mapping[str, str], variables: str) -> None:
         from kilocam.cameras.setup.frigate.conversion import convert_settings  # loads OpenCV
+        from kilocam.cameras.setup.frigate.import_report import parse_variables
         from kilocam.cameras.setup.frigate.importer import FrigateImporter
 
         importer = FrigateImporter(
             self._call_endpoint, dry_run=self._dry_run, may_shorten=self._may_shorten
         )
-        cameras, left_out = convert_settings(data, environment)
+        cameras, left_out = convert_settings(data, {**environment, **parse_variables(variables)})
         for row in importer.run(cameras, data):
             self._report(row.id, row.result, row.text, *row.details)
         _print_left_out(left_out)
 
     def _call_endpoint(self, method: str, path: str, **fields: object) -> Any:
+        from kilocam.fleet.access import Problem  # loads pydantic
+
         path = re.sub(r"\{(\w+)\}", lambda name: str(fields.pop(name[1])), path)
         try:
             if method == "GET":
