@@ -1690,6 +1690,7 @@ class IncidentCardOut(TypedDict):
     seen_by: str
     unusual: str
     story: NotRequired[list[ClauseOut]]
+    subjects: NotRequired[list[str]]
     recognised: NotRequired[list[EventOut]]
     importance: NotRequired[ImportanceOut]
     description: NotRequired[DescriptionOut | None]

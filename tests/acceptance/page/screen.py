@@ -10,7 +10,7 @@ from typing import Any
 
 import av
 import numpy as np
-from playwright.sync_api import Page, Route
+from playwright.sync_api import Locator, Page, Route
 from testlib.frame_numbers import read_frame_number
 from tests.acceptance.page.shared_system import RunningSystem, numbers_near
 
@@ -34,6 +34,23 @@ LINES = """cell => {
     range.selectNodeContents(cell);
     return range.getClientRects().length;
 }"""
+CARD_FAULTS = """cards => cards.flatMap(card => {
+    const box = element => element.getBoundingClientRect();
+    const whole = box(card), picture = box(card.querySelector(".picture"));
+    const share = picture.width * picture.height / (whole.width * whole.height);
+    const controls = [...card.querySelectorAll("a, button, input, select, summary")];
+    const covers = each => each.matches("button") && box(each).top < picture.bottom - 0.5;
+    const faults = [
+        !(share >= 0.6) && `the picture has a share of ${share}`,
+        controls.length > 3 && `${controls.length} controls`,
+        controls.some(covers) && "a button lies on the picture",
+        !card.querySelector("b").innerText && "no text",
+    ];
+    return faults.filter(Boolean).map(fault => `${card.innerText}: ${fault}`);
+})"""
+CUT_NAMES = """() => [...document.querySelectorAll("main h1, .tile-name b, .event-card footer")]
+    .filter(each => !each.matches(".visually-hidden") && each.scrollWidth > each.clientWidth)
+    .map(each => each.textContent)"""
 FIELD = "API token or sign-in link"
 GRAB = """async video => {
     const next = () => video.paused ? null : new Promise(resolve => {
@@ -127,6 +144,26 @@ def drop_files(page: Page, *paths: Path) -> None:
     data = {"items": [], "files": list(map(str, paths)), "dragOperationsMask": 1}
     for step in ("dragEnter", "dragOver", "drop"):
         session.send("Input.dispatchDragEvent", {"type": step, "x": 200, "y": 300, "data": data})
+
+
+def choose(card: Locator, action: str) -> None:
+    """Press an item in the menu of a card."""
+    card.get_by_role("button", name="Actions").click()
+    card.locator(".menu-list").get_by_text(action).click()
+
+
+def open_tool(page: Page, name: str) -> None:
+    """Press a button of the player's header; a narrow window has it in the menu."""
+    if page.evaluate("innerWidth < 1000"):
+        page.get_by_role("button", name="More", exact=True).click()
+    page.get_by_role("button", name=name, exact=True).click()
+
+
+def assert_pictures_come_first(cards: Locator) -> None:
+    """Each card is 60 % picture and has three controls at most, and the page cuts no name."""
+    cards.first.wait_for()
+    faults = cards.evaluate_all(CARD_FAULTS) + cards.page.evaluate(CUT_NAMES)
+    assert not faults, faults
 
 
 def open_camera(page: Page, system: RunningSystem, camera: str, at_us: int | None = None) -> None:

@@ -18,7 +18,7 @@ from testlib.footage import FootageSpec, store_footage
 from testlib.many_events import EventSeed, seed_installation
 from testlib.page_user import REFUSED, KilocamProcess
 from testlib.postgres import open_directory
-from tests.acceptance.page.screen import SHOWS, WIDER, NewPage, eventually, settle
+from tests.acceptance.page.screen import SHOWS, WIDER, NewPage, choose, eventually, settle
 from tests.acceptance.page.shared_system import RunningServer
 from tests.acceptance.page.test_answers import HOLD_ANSWER, ask, button, press, tell
 from tests.fakes.llm_server import ModelServer, calls, model_server, says
@@ -102,8 +102,9 @@ def test_conversation_shows_chart_and_pictures_and_is_kept(
         "href", source.get_attribute("href")
     )
     button(phone, "4 more").tap()
-    pictures.last.get_by_role("button", name="Play").tap()
+    choose(pictures.last, "Play here")
     phone.wait_for_function(SHOWS, arg=phone.get_by_test_id("clip").element_handle())
+    phone.keyboard.press("Escape")
     assert (phone.evaluate(WIDER), find_serious_faults(phone)) == ([], [])
 
     requests = []

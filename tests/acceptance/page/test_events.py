@@ -5,8 +5,9 @@ import re
 import pytest
 from playwright.sync_api import Page, expect
 from tests.acceptance.page.screen import (
-    LINES,
     WIDER,
+    assert_pictures_come_first,
+    choose,
     grab,
     one_event,
 )
@@ -31,14 +32,16 @@ def test_events_are_found_and_their_clips_play(page: Page, system: RunningSystem
     cards = page.get_by_test_id("event")
     bird = cards.filter(has_text="bird")
     bird.scroll_into_view_if_needed()
-    picture = bird.get_by_role("img")
+    picture = bird.locator("img")
     handle = picture.element_handle()
     page.wait_for_function("image => image.complete && image.naturalWidth > 0", arg=handle)
-    bird.get_by_role("button", name="Play bird").click()
+    assert_pictures_come_first(cards)
+    choose(bird, "Play here")
     shown = grab(page, "clip")
     later = "video => video.currentTime > 2 && !video.error"
     page.wait_for_function(later, arg=page.get_by_test_id("clip").element_handle())
     assert shown.number in numbers_near(system, start_us + 121_000_000, 4_000_000)
+    page.keyboard.press("Escape")
 
     search = page.get_by_role("searchbox")
     search.fill("red truck at the hour")
@@ -58,9 +61,10 @@ def test_events_are_found_and_their_clips_play(page: Page, system: RunningSystem
     expect(page.get_by_role("alert")).not_to_contain_text("'from'")  # no field of this page
     expect(cards).to_have_count(0)
     search.fill("bird")
-    bird.locator("footer a").click()
+    bird.get_by_role("link", name="Play bird").click()
     expect(page.get_by_role("heading", name="hour")).to_be_visible()
     assert grab(page, "past").number is not None
+    expect(page.get_by_test_id("search")).to_have_attribute("aria-current", "page")
 
 
 def test_caption_is_shown_with_its_model(page: Page, system: RunningSystem) -> None:
@@ -78,9 +82,10 @@ def test_caption_is_shown_with_its_model(page: Page, system: RunningSystem) -> N
     cards = page.get_by_test_id("event")
     expect(cards).to_have_count(1)
     expect(cards.first).to_contain_text(caption)
-    expect(cards.first.get_by_text("Described by eye-1")).to_be_visible()
+    expect(cards.first.get_by_role("img", name="A model's reading")).to_be_visible()
     expect(cards.first.locator("b")).to_have_text("Bus")  # the caption is not markup
-    expect(cards.first.get_by_role("button", name="More")).to_have_count(0)
+    choose(cards.first, "Details")
+    expect(page.get_by_test_id("card-details")).to_contain_text(f"{caption} Described by eye-1")
 
 
 def test_event_title_is_complete_on_a_phone(phone: Page, system: RunningSystem) -> None:
@@ -91,6 +96,7 @@ def test_event_title_is_complete_on_a_phone(phone: Page, system: RunningSystem) 
     expect(shown).to_have_text("black and grey motorcycle")
     assert shown.evaluate("b => b.scrollWidth <= b.clientWidth && b.scrollHeight <= b.clientHeight")
     assert phone.evaluate(WIDER) == []
+    assert_pictures_come_first(phone.get_by_test_id("event"))
 
 
 @pytest.mark.parametrize(
@@ -101,21 +107,18 @@ def test_long_text_can_be_expanded_and_its_model_stays_visible(
     phone: Page, system: RunningSystem, fields: dict[str, object]
 ) -> None:
     show_similar(phone, system, **fields)
-    text = phone.get_by_test_id("event").locator("p")
-    whole = "p => p.scrollHeight <= p.clientHeight + 1"
-    more = phone.get_by_role("button", name="More")
-    expect(more).to_be_visible()
-    assert not text.evaluate(whole)
-    assert more.evaluate(LINES) == 1
+    card = phone.get_by_test_id("event")
+    assert_pictures_come_first(card)
     if "described_by" in fields:
-        expect(phone.get_by_text("Described by eye-1")).to_be_in_viewport(ratio=1)
-    more.focus()
-    phone.keyboard.press("Enter")
-    expect(phone.get_by_role("button", name="Less")).to_be_focused()
-    assert text.evaluate(whole)
-    phone.get_by_role("button", name="Less").tap()
-    expect(more).to_be_visible()
-    assert not text.evaluate(whole)
+        expect(card.get_by_role("img", name="A model's reading")).to_be_in_viewport(ratio=1)
+    choose(card, "Details")
+    text = phone.get_by_test_id("card-details").locator("p, q")
+    expect(text).to_contain_text(fields.get("description") or fields["text"][0])
+    assert text.evaluate("p => p.scrollHeight <= p.clientHeight + 1")
+    if "described_by" in fields:
+        expect(text).to_contain_text("Described by eye-1")
+    phone.keyboard.press("Escape")
+    expect(card.get_by_role("button", name="Actions")).to_be_focused()
 
 
 def test_unplayable_clip_is_replaced_by_its_picture(page: Page, system: RunningSystem) -> None:
@@ -123,6 +126,7 @@ def test_unplayable_clip_is_replaced_by_its_picture(page: Page, system: RunningS
     see(system, "sheep", start_us)
     page.route("**/clip.mp4?*", lambda route: route.fulfill(status=404))
     page.goto(f"{system.url}/#/search?q=sheep")
-    with page.expect_response("**/clip.mp4?*"):
-        page.get_by_role("button", name="Play sheep").press("Enter")
-    expect(page.get_by_role("button", name="Play sheep")).to_be_visible()
+    choose(page.get_by_test_id("event"), "Play here")
+    expect(page.get_by_text("The clip could not be played.")).to_be_visible()
+    expect(page.get_by_test_id("clip")).to_have_count(0)
+    expect(page.get_by_role("link", name="Play sheep")).to_be_visible()

@@ -81,7 +81,7 @@ def test_dismissed_poster_stays_silent_and_a_person_in_front_of_it_notifies(chro
 
         page.goto(f"{shop.url}/#/camera/shop")
         page.reload()
-        page.get_by_test_id("player-event").hover()
+        page.get_by_test_id("player-event").get_by_role("button", name="Actions").click()
         owner.check("poster")
         owner.click("Not a person")
         owner.sees("This also holds for what looks the same at this place.")
@@ -117,7 +117,7 @@ def test_dismissed_poster_stays_silent_and_a_person_in_front_of_it_notifies(chro
 def correct_a_card_and_undo(shop):
     owner, page = shop.owner, shop.owner.page
     page.goto(f"{shop.url}/#/search?q=person")
-    owner.click("Correct the class", "Dog")
+    owner.click("Actions", "Correct the class", "Dog")
     expect(page.get_by_test_id("event").first).to_contain_text("Dog")
     owner.check("card")
     page.goto(f"{shop.url}/#/review")

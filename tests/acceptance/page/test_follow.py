@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import Page, Route, expect
 from testlib.accessibility import find_serious_faults
 from testlib.page_user import REFUSED
-from tests.acceptance.page.screen import PHONE, NewPage
+from tests.acceptance.page.screen import PHONE, NewPage, choose
 from tests.acceptance.page.shared_system import ROUTE_CAMERAS, RunningSystem
 from tests.acceptance.page.stored_route import store_route
 from tests.fakes.image_files import encode_picture
@@ -65,14 +65,14 @@ def test_route_is_corrected_and_saved_as_a_case(
     page.goto(f"{system.url}/#/search?q=person")
     page.get_by_role("button", name="Hall (2)").click()
     expect(page.get_by_test_id("event")).to_have_count(2)
-    page.get_by_role("link", name="Follow").first.click()
+    choose(page.get_by_test_id("event").first, "Follow")
     stops = page.get_by_test_id("stop").get_by_role("heading")
     expect(stops).to_have_text(["Gate", "Hall", "Dock", "Gate"])
     expect(page.get_by_test_id("sighting")).to_have_count(len(sightings))
     markers = page.get_by_test_id("route-plan").get_by_role("button")
     expect(markers).to_have_text(["1, 4", "2", "3"])
     assert find_serious_faults(page) == []
-    page.get_by_role("button", name="Leave out").last.press("Enter")
+    choose(page.get_by_test_id("sighting").last, "Leave out")
     expect(markers).to_have_text(["1", "2", "3"])
     page.go_back()
     expect(page.get_by_role("button", name="Hall (2)", pressed=True)).to_be_visible()

@@ -104,7 +104,7 @@ def ask_about_film(owner):
     owner.field("Ask about this video").fill("Was there a person?")
     owner.page.keyboard.press("Enter")
     expect(owner.page.get_by_test_id("answer")).to_contain_text("Yes")
-    owner.page.get_by_test_id("event").get_by_role("button", name="Play").first.click()
+    owner.page.get_by_test_id("event").get_by_role("link", name="Play").first.click()
     expect(owner.page).to_have_url(re.compile("film=.*event="))
     owner.check("import-question")
 
@@ -165,7 +165,8 @@ def erase_event(owner):
     page = owner.page
     page.goto("/#/search?q=person")
     card = page.get_by_test_id("event").first
-    event = re.search("event=([^&]+)", card.locator("footer a").get_attribute("href"))[1]
+    event = re.search("event=([^&]+)", card.get_by_role("link").get_attribute("href"))[1]
+    card.get_by_role("button", name="Actions").press("Enter")
     card.get_by_role("button", name="Erase this event").press("Enter")
     expect(owner.field("Reason")).to_be_focused()
     expect(owner.front).to_contain_text("Person")

@@ -118,7 +118,7 @@ def test_times_name_their_zone_only_if_they_occur_twice(opened: Open) -> None:
     page = opened("Europe/Berlin", "Europe/Berlin", SIMILAR, **similar(*found))
     cards = page.get_by_test_id("event")
     expect(cards.nth(0).locator("footer")).to_contain_text(re.compile(r"25 Oct.*, 02:30 CET"))
-    expect(cards.nth(1).locator("footer a")).to_have_text(re.compile(r"24 Oct.*, 23:30 · gate$"))
+    expect(cards.nth(1).locator(".card-place")).to_have_text(re.compile(r"24 Oct.*, 23:30 · gate$"))
     expect(page.get_by_test_id("zone")).to_have_count(0)
 
 

@@ -119,7 +119,7 @@ def test_form_sets_up_alerts_whose_messages_and_events_say_what_was_recognised(m
     check_both_widths(mia, "inbox")
 
     mia.page.goto(f"{system.url}/#/search")
-    titles = mia.page.get_by_test_id("event").locator(".event-class")
+    titles = mia.page.get_by_test_id("event").locator("b")
     kinds = mia.page.get_by_test_id("kinds")
     kinds.get_by_text("Sounds").click()
     expect(titles).to_have_text(["Breaking glass", "Barking"])
@@ -133,5 +133,5 @@ def test_form_sets_up_alerts_whose_messages_and_events_say_what_was_recognised(m
     mia.field("Any face").select_option(label="Stranger")
     expect(titles).to_have_count(1)
     kinds.get_by_text("Parcels").click()
-    mia.click("Who was there")
+    mia.click("Actions", "Who was there")
     expect(mia.page).to_have_url(re.compile(f"event={courier}"))

@@ -8,7 +8,15 @@ from playwright.sync_api import Page, Route, expect
 from testlib.accessibility import find_serious_faults
 from testlib.many_events import EventSeed, seed_installation
 from testlib.page_user import REFUSED
-from tests.acceptance.page.screen import PHONE, WIDER, NewPage, advance_until, grab, settle
+from tests.acceptance.page.screen import (
+    PHONE,
+    WIDER,
+    NewPage,
+    advance_until,
+    assert_pictures_come_first,
+    grab,
+    settle,
+)
 from tests.acceptance.page.shared_system import RunningSystem, see
 
 from kilocam.core.units import HOUR_US
@@ -48,17 +56,22 @@ def test_night_is_cleared_while_new_incidents_wait(
     page.clock.install()
     page.route("**/v1/incidents?*", lambda route: route.fulfill(status=503), times=1)
     page.goto(f"{system.url}/#/review")
-    cards, badge = page.get_by_test_id("incident"), page.get_by_test_id("unseen-count")
+    cards, dot = page.get_by_test_id("incident"), page.get_by_test_id("unseen-dot")
+    unseen = page.get_by_role("heading", level=1)
     advance_until(page, cards.count)  # it asks again
-    expect(badge).to_have_text("30")
+    expect(unseen).to_have_text("30 unseen")
+    expect(dot).to_be_visible()
     expect(cards.first).to_contain_text("People")
+    expect(page.get_by_role("heading", level=2)).to_have_text(["Important"])
+    assert_pictures_come_first(cards)
+    page.get_by_role("button", name="Show the rest").click()
     page.get_by_role("button", name="Show more").click()
     expect(cards).to_have_count(30)
     for key in "jsse":
         page.keyboard.press(key)
     expect(page.get_by_test_id("incident-event")).to_have_count(4)
     page.keyboard.press("Escape")
-    expect(badge).to_have_text("28")
+    expect(unseen).to_have_text("28 unseen")
     expect(cards.nth(2).get_by_role("link").first).to_be_focused()
 
     colleague = sign_in(new_page(signed_in=False), system, "night")
@@ -66,7 +79,8 @@ def test_night_is_cleared_while_new_incidents_wait(
     colleague.get_by_role("button", name="Mark as seen").first.click()
     seed_installation(system.data, visits(system, "night", "car at yard", 5, (1, 2)))
     fresh = page.get_by_role("button", name="5 new")
-    advance_until(page, lambda: fresh.is_visible() and "Seen" in cards.nth(2).inner_text())
+    marked = cards.get_by_role("button", name="Mark as seen", pressed=True)
+    advance_until(page, lambda: fresh.is_visible() and marked.count() == 3)
     expect(cards).to_have_count(30)
 
     mark_all = page.get_by_role("button", name="Mark all as seen")
@@ -75,12 +89,12 @@ def test_night_is_cleared_while_new_incidents_wait(
     expect(page.get_by_role("heading", name="27 unseen")).to_be_visible()
     mark_all.click()
     expect(cards).to_have_count(0)
-    expect(badge).to_have_text("5")
+    expect(dot).to_have_attribute("title", "5 unseen")
     fresh.click()
     expect(cards).to_have_count(5)
     mark_all.click()
     expect(page.get_by_text("No unseen incidents")).to_be_visible()
-    expect(badge).to_have_count(0)
+    expect(dot).to_have_count(0)
 
 
 def test_unusual_comes_first_and_filters_are_in_the_address(
@@ -96,7 +110,10 @@ def test_unusual_comes_first_and_filters_are_in_the_address(
     phone.goto(f"{system.url}/#/review")
     cards = phone.get_by_test_id("incident")
     expect(cards.first).to_contain_text("4 people at yard at night, none at that time")
+    expect(cards).to_have_count(1)
+    phone.get_by_role("button", name="Show the rest (6)").tap()
     expect(cards).to_have_count(7)
+    assert_pictures_come_first(cards)
     expect(phone.get_by_test_id("missing")).to_contain_text("door: Covered")
     phone.get_by_role("button", name="Filters").tap()
     assert (find_serious_faults(phone), phone.evaluate(WIDER)) == ([], [])
@@ -117,12 +134,20 @@ def test_card_previews_and_opens_the_player(page: Page, system: RunningSystem) -
     page.goto(f"{system.url}/#/review?class=train")
     card = page.get_by_test_id("incident").first
     expect(card.locator("img")).not_to_have_js_property("naturalWidth", 0)  # it was asked again
+    card.get_by_role("button", name="Actions").click()
     save = card.get_by_role("link", name="Save a clip")
     expect(save).to_have_attribute("href", re.compile(r"^#/camera/hour\?at=.+&clip=.+Z,.+Z$"))
+    page.keyboard.press("Escape")
+    card.locator(".picture").hover()
+    video = card.get_by_test_id("preview").locator("video")
+    page.wait_for_function("video => video.currentTime > 0", arg=video.element_handle())
+    page.mouse.move(0, 0)
+    expect(video).to_have_count(0)
     card.get_by_role("link").first.press("Shift")
     expect(card.get_by_test_id("preview").locator("circle")).to_be_visible()
     page.keyboard.press("Enter")
     assert grab(page, "past").number is not None
+    expect(page.get_by_test_id("review")).to_have_attribute("aria-current", "page")
     page.go_back()
     expect(card.get_by_role("button", name="Mark as seen")).to_have_attribute(
         "aria-pressed", "true"
@@ -187,5 +212,9 @@ def test_clause_of_a_story_opens_its_moment(new_page: NewPage, system: RunningSy
     page = sign_in(new_page(signed_in=False, locale="de-DE"), system, "story")
     seed_installation(system.data, visits(system, "story", "car at yard", 1, (-3, -2)))
     page.goto(f"{system.url}/#/review")
+    card = page.get_by_test_id("incident")  # nothing is important, so it is not folded away
+    card.get_by_role("button", name="Aktionen").click()
+    card.get_by_role("button", name="Aktionen").press("ArrowDown")
+    page.keyboard.press("Enter")
     page.get_by_test_id("story").get_by_role("link", name="war").click()
     expect(page).to_have_url(re.compile(r"#/camera/yard\?at=.+&event="))

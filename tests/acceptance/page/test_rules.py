@@ -18,6 +18,7 @@ from tests.acceptance.page.screen import (
     WIDER,
     NewPage,
     open_camera,
+    open_tool,
     settle,
 )
 from tests.acceptance.page.shared_system import RunningSystem
@@ -93,7 +94,7 @@ def click_in_picture(page: Page, *points: tuple[float, float]) -> None:
 
 
 def add_rule(page: Page, kind: str) -> None:
-    page.get_by_role("button", name="Add a rule").click()
+    open_tool(page, "Add a rule")
     page.get_by_test_id(f"draw-{kind}").click()
 
 
@@ -265,7 +266,12 @@ def test_line_is_begun_without_scrolling_and_drawn_by_a_drag(
     small: Page, system: RunningSystem
 ) -> None:
     open_picture(small, system)
-    expect(small.get_by_role("button", name="Add a rule")).to_be_in_viewport(ratio=1)
+    way = (
+        small.get_by_role("button", name="Add a rule")
+        .or_(small.get_by_title("More", exact=True))
+        .first
+    )
+    expect(way).to_be_in_viewport(ratio=1)
     add_rule(small, "line")
     drawing = small.get_by_test_id("rules-over")
     box = drawing.bounding_box()

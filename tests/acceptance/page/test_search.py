@@ -12,6 +12,8 @@ from playwright.sync_api import Page, Route, expect
 from tests.acceptance.page.screen import (
     WIDER,
     NewPage,
+    assert_pictures_come_first,
+    choose,
     eventually,
     hold_requests,
     one_event,
@@ -73,9 +75,9 @@ def test_similar_events_are_shown_with_a_way_back(page: Page, system: RunningSys
     see(system, "motorcycle", start_us + 1_240_000_000)  # in a gap: how it looks is not known
     page.goto(f"{system.url}/#/search?q=backpack")
     cards = page.get_by_test_id("event")
-    player = cards.locator("footer a")
+    player = cards.get_by_role("link", name="Play")
     expect(player).to_have_attribute("href", re.compile(r"#/camera/hour\?at=.*&q=backpack"))
-    cards.get_by_role("link", name="Similar").click()
+    choose(cards, "Similar")
     expect(page.get_by_test_id("like").get_by_role("img", name="backpack")).to_be_visible()
     expect(cards.locator("b")).to_have_text(["Handbag", "Suitcase"])
     player.first.click()
@@ -85,7 +87,7 @@ def test_similar_events_are_shown_with_a_way_back(page: Page, system: RunningSys
     page.get_by_role("button", name="Back", exact=True).click()
     expect(cards.locator("b")).to_have_text(["Backpack"])
     page.get_by_role("searchbox").fill("motorcycle")
-    cards.filter(has_text="motorcycle").get_by_role("link", name="Similar").click()
+    choose(cards.filter(has_text="motorcycle"), "Similar")
     expect(page.get_by_role("alert")).to_contain_text("compare")
     expect(cards).to_have_count(0)
     page.get_by_role("searchbox").fill("suitcase")
@@ -136,6 +138,7 @@ def test_dropped_picture_finds_its_event(phone: Page, system: RunningSystem) -> 
     expect(cards).to_have_count(3)
     expect(cards.first.locator("b")).to_have_text("kite")
     assert float(cards.first.locator(".likeness").inner_text()) > 0.95
+    assert_pictures_come_first(cards)
     assert phone.evaluate(WIDER) == []
     phone.get_by_role("button", name="Back").click()
     expect(phone.get_by_test_id("like")).to_have_count(0)
@@ -191,12 +194,12 @@ def test_answer_is_shown_beside_its_footage(page: Page, system: RunningSystem) -
 def test_search_works_while_a_clip_plays(page: Page, system: RunningSystem) -> None:
     see(system, "horse", system.hour.truth.spec.start_us + 165_000_000)
     page.goto(f"{system.url}/#/search?q=horse")
-    play = page.get_by_role("button", name="Play horse")
-    expect(play).to_be_visible()
+    card = page.get_by_test_id("event").filter(has_text="horse")
+    expect(card).to_be_visible()
     held = hold_requests(page, "**/v1/search")
     with page.expect_request("**/v1/search"):
         page.get_by_role("searchbox").fill("zebra crossing nowhere")
-    play.click()
+    choose(card, "Play here")
     for route in held:
         route.continue_()
     expect(page.get_by_text("Nothing was found.")).to_be_visible()
@@ -274,7 +277,7 @@ def test_route_is_shown_until_it_is_switched_off(page: Page, system: RunningSyst
         page.goto(f"{system.url}/#/search")
         page.get_by_role("searchbox").fill("dog")
         expect(page.get_by_test_id("event")).to_have_count(2)
-        page.get_by_role("link", name="Follow").first.click()
+        choose(page.get_by_test_id("event").first, "Follow")
 
     def switch(*, on: bool) -> None:
         page.goto(f"{system.url}/#/settings/privacy")

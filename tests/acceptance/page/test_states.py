@@ -5,14 +5,14 @@ from bench.teach_state import teach_state
 from playwright.sync_api import expect
 from testlib.accessibility import find_serious_faults
 from testlib.state_scenes import drawn_bay
-from tests.acceptance.page.screen import WIDER, open_camera
+from tests.acceptance.page.screen import WIDER, open_camera, open_tool
 
 CAMERA = "cam-0"
 
 
 def test_box_is_drawn_by_keyboard_from_its_camera_and_asks_for_the_model(phone, system):
     open_camera(phone, system, CAMERA)
-    phone.get_by_role("button", name="Add a rule").click()
+    open_tool(phone, "Add a rule")
     phone.get_by_role("link", name="State, such as").click()
     expect(phone.get_by_label("Camera", exact=True)).to_have_value(CAMERA)
     for key in ("ArrowLeft", "Enter"):

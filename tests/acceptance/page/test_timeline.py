@@ -6,7 +6,7 @@ from urllib.parse import urlencode
 import pytest
 from playwright.sync_api import Locator, Page, expect
 from testlib.accessibility import find_serious_faults
-from tests.acceptance.page.screen import WIDER, eventually, grab, settle
+from tests.acceptance.page.screen import WIDER, assert_pictures_come_first, eventually, grab, settle
 from tests.acceptance.page.shared_system import RunningSystem, see
 
 from kilocam.core import format_time, parse_time
@@ -115,9 +115,12 @@ def test_words_and_a_box_in_the_zoomed_picture_find_events(page, system, start_u
     page.add_init_script("localStorage.setItem('data-saver', 'on')")
     strip = open_paused(page, system, start_us, q=LABEL)
     expect(strip).to_have_attribute("data-hits", "2")
-    expect(page.get_by_role("link", name="Follow").first).to_have_attribute(
+    assert_pictures_come_first(cards := page.get_by_test_id("player-event"))
+    cards.first.get_by_role("button", name="Actions").click()
+    expect(page.get_by_role("link", name="Follow")).to_have_attribute(
         "href", re.compile("#/follow/.{36}")
     )
+    page.keyboard.press("Escape")
     # A paused video has its picture before the page has noted the moment of it.
     eventually(page, lambda: grab(page, "past").now_us > start_us - S)
     before = grab(page, "past")

@@ -15,7 +15,7 @@ from playwright.sync_api import expect
 from testlib.page_user import PASSWORD, Person
 from testlib.ports import free_port
 from tests.acceptance.page.campus_site import VIEWS, Visit, campus_site, store_events
-from tests.acceptance.page.screen import PHONE
+from tests.acceptance.page.screen import PHONE, assert_pictures_come_first, choose
 
 from kilocam.core import CameraKey, now_us, parse_time
 from kilocam.events import CameraFaultStore
@@ -93,17 +93,29 @@ def test_owner_clears_a_night_on_a_phone_and_saves_a_clip(new_person):
         page.goto(scan_code(desk))
         assert page.url.startswith("https:")
         assert all(cookie["secure"] for cookie in page.context.cookies())
-        unseen = page.get_by_test_id("review").locator(".badge")
-        expect(unseen).to_contain_text(re.compile(r"[23]\d"))
+        overview, unseen = page.get_by_test_id("since-last-look"), page.get_by_test_id("unseen-dot")
+        expect(overview).to_contain_text(re.compile(r"[23]\d unseen"))
+        expect(unseen).to_be_visible()
+        expect(page.get_by_role("button", name="Home", exact=True)).to_be_in_viewport(ratio=1)
         owner.wait_playing(3)
+        assert_pictures_come_first(page.get_by_test_id("incident"))
         owner.check("live")
+
+        [first, *_] = site.client.get_review_notes()["important"]
+        card = overview.get_by_test_id("incident").first
+        expect(card).to_be_in_viewport(ratio=1)
+        card.get_by_role("link").tap()
+        expect(page).to_have_url(re.compile(f"event={first['pictures'][0]['id']}"))
+        owner.wait("document.querySelector('[data-testid=past]')?.played.length")
+        assert page.evaluate("clicks") <= 2
+        assert_pictures_come_first(page.get_by_test_id("player-event"))
 
         page.get_by_test_id("review").tap()
         card = page.get_by_test_id("incident").nth(1)
         card.wait_for()
         owner.wait(PICTURES)
         owner.check("review")
-        card.get_by_role("link", name="Save a clip").tap()
+        choose(card, "Save a clip")
         owner.wait("document.querySelector('[data-testid=past]')?.readyState > 1")
         owner.check("clip")
         with page.expect_response(lambda it: it.request.method == "POST" and "/cases" in it.url):
@@ -183,7 +195,7 @@ def test_guard_finds_the_frozen_camera_and_follows_a_person_into_a_case(new_pers
         card.wait_for()
         guard.wait(PICTURES)
         guard.check("review")
-        card.get_by_role("link", name="Follow").click()
+        choose(card, "Follow")
         expect(page).to_have_url(re.compile(str(route[0].people()[BLACK_COAT].event_id)))
         page.mouse.move(0, 0)  # no preview
         stops = page.get_by_test_id("stop")

@@ -8,7 +8,15 @@ import pytest
 from playwright.sync_api import Page, expect
 from testlib.accessibility import find_serious_faults
 from tests.acceptance.page.large_fleet import FROZEN, OFFLINE, pretend_cameras
-from tests.acceptance.page.screen import FIELD, NewPage, advance_until, eventually, grab, settle
+from tests.acceptance.page.screen import (
+    CUT_NAMES,
+    FIELD,
+    NewPage,
+    advance_until,
+    eventually,
+    grab,
+    settle,
+)
 from tests.acceptance.page.shared_system import RunningSystem
 
 from kilocam.fleet import CameraInput
@@ -26,7 +34,11 @@ ALL_FIT = """() => {
         const beyond = [room.left - left, room.top - top, right - room.right, bottom - room.bottom];
         return Math.max(...beyond) < 2 && Math.abs(width / height / shape - 1) < 0.04;
     };
-    return scrollHeight <= innerHeight && scrollWidth <= innerWidth && room.bottom <= innerHeight
+    // On a phone, they fit once one has scrolled past what has happened.
+    const start = document.querySelector(".overview + *")?.offsetTop;
+    const above = start ? start - document.querySelector(".top-bar").offsetHeight : 0;
+    return scrollHeight - above <= innerHeight && scrollWidth <= innerWidth
+        && room.bottom - above <= innerHeight
         && [...document.querySelectorAll(".camera-tile")].every(fits);
 }"""
 
@@ -139,6 +151,7 @@ def test_wall_fits_a_phone_and_fills_a_turned_one(phone: Page, system: RunningSy
     pretend_cameras(phone, system, 7, {2: OFFLINE})
     phone.goto(system.url)
     assert_fits(phone, 7)
+    assert phone.evaluate(CUT_NAMES) == find_serious_faults(phone) == []
     phone.set_viewport_size({"width": 844, "height": 390})
     expect(phone.get_by_test_id("wall")).to_have_js_property("clientHeight", 390)
     assert_fits(phone, 7)

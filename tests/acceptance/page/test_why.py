@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 from playwright.sync_api import Page, expect
 from testlib.accessibility import find_serious_faults
-from tests.acceptance.page.screen import WIDER, eventually
+from tests.acceptance.page.screen import WIDER, eventually, open_tool
 from tests.acceptance.page.shared_system import RunningSystem
 from tests.acceptance.page.test_timeline import button, open_paused, point
 
@@ -115,7 +115,7 @@ def test_box_follows_the_chosen_object_also_zoomed_and_between_bars(page, system
     page.set_viewport_size({"width": 1280, "height": 560})  # the stage is wider than the video
     open_paused(page, system, start_us, **{"class": "cow"})
     boxes = page.get_by_test_id("object-box")
-    page.get_by_test_id("player-event").get_by_role("button").first.click()
+    page.get_by_test_id("player-event").get_by_role("link").first.click()
     expect(page).to_have_url(re.compile(f"event={event_id(system.hour.key, start_us, 0)}"))
     page.mouse.click(**point(page.get_by_test_id("timeline"), 33 / 120))
     expect(boxes).to_have_text(["Cow 92 %"])
@@ -167,7 +167,7 @@ def test_why_fits_a_phone(phone, system, start_us):
     strip = open_paused(phone, system, start_us, event=cow)
     phone.touchscreen.tap(**point(strip, 33 / 120))
     wait_for_box_on_cow(phone, start_us)
-    button(phone, "Why?").tap()
+    open_tool(phone, "Why?")
     button(phone, "Next analysed picture").tap()
     expect(phone.get_by_test_id("why-box").first).to_be_in_viewport()
     wait_for_box_on_cow(phone, start_us)

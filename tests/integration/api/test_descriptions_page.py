@@ -32,7 +32,7 @@ async def test_message_comes_first_and_its_description_follows(api, server):  # 
             page = owner.page
             page.goto(f"{url}/#/review")
             expect(page.get_by_role("heading", name="Important")).to_be_visible()
-            expect(page.get_by_test_id("reasons")).to_contain_text("In the small hours")
+            expect(page.get_by_test_id("reason")).to_contain_text("In the small hours")
             page.goto(f"{url}/#/notifications")
             page.get_by_test_id("notification").get_by_role("link").click()
             expect(page.get_by_test_id("opened-incident")).to_contain_text(READING["text"])

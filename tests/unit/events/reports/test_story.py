@@ -6,7 +6,12 @@ import pytest
 from tests.unit.ask.test_service import NOW, person, said
 
 from kilocam.events.reports.story.facts import ObjectPath, StoryFacts, find_edge, find_heading
-from kilocam.events.reports.story.sentences import join_clauses, tell_in_message, tell_story
+from kilocam.events.reports.story.sentences import (
+    join_clauses,
+    list_subjects,
+    tell_in_message,
+    tell_story,
+)
 
 ACROSS = ObjectPath(first_edge="left", last_edge="right")
 MIDDLE = (0.4, 0.4, 0.1, 0.3)
@@ -39,6 +44,15 @@ def test_parked_and_doubtful_things_are_left_out():
     assert "car" in tell(car, path=ObjectPath(heading="left"))
     assert "vehicle" in tell(replace(walker, label="bus"))
     assert tell(replace(walker, score=0.3)).startswith("Something was")
+
+
+def test_subjects_are_people_first_without_parked_and_doubtful_things():
+    walker = person("a", 70, 60)
+    car, dog = replace(walker, label="car", still=True), replace(walker, label="dog")
+    bag = replace(walker, label="suitcase")
+    assert list_subjects(StoryFacts(events=(car, dog, bag, walker))) == ("person", "dog")
+    assert list_subjects(StoryFacts(events=(bag, car))) == ("unknown",)
+    assert list_subjects(StoryFacts(events=(car,))) == ()
 
 
 def test_only_a_pair_is_counted():

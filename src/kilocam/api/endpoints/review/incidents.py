@@ -20,7 +20,7 @@ from kilocam.events.reports.review.types import LEFT_OUT, IncidentCard
 from kilocam.events.reports.story.facts import StoryFacts
 from kilocam.events.reports.story.importance import judge_incident
 from kilocam.events.reports.story.public_story import description_out, importance_out, story_out
-from kilocam.events.reports.story.sentences import tell_story
+from kilocam.events.reports.story.sentences import list_subjects, tell_story
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access import Caller, Reach
@@ -277,6 +277,7 @@ class IncidentEndpoints(EndpointSet):
             seen_by=name_actor(self._users, caller.tenant, card.seen_by),
             unusual=unusual,
             story=story_out(story),
+            subjects=list_subjects(facts),
             recognised=tuple(map(event_out, facts.list_recognised())),
             importance=importance,
             description=description_out(facts.events[0]) if facts.events else None,

@@ -128,6 +128,10 @@ class IncidentCardOut(ApiModel):
     seen_by: Annotated[str, Field(description="A name; empty for tokens and removed users.")]
     unusual: Annotated[str, Field(description="Why it is unusual; only in `get_review_notes`.")]
     story: StoryOut = ()
+    subjects: Annotated[
+        tuple[str, ...],
+        Field(description="Its classes, people first, without parked things and doubtful classes."),
+    ] = ()
     recognised: Annotated[
         tuple[EventOut, ...],
         Field(description="The last event of each sound, state, parcel and face; five at most."),

@@ -14,12 +14,12 @@ from kilocam.core.languages import (
     translate_term,
 )
 from kilocam.core.languages.formats import format_length, quote
-from kilocam.core.types.object_classes import SPEECH
+from kilocam.core.types.object_classes import SPEECH, UNKNOWN
 from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.event_attributes import DELIVERED, FACE_STRANGER
 from kilocam.events.public_event import describe_plate
-from kilocam.events.reports.story.facts import ObjectPath, StoryFacts
-from kilocam.events.reports.story.importance import is_parked_thing
+from kilocam.events.reports.story.facts import NO_PATH, ObjectPath, StoryFacts
+from kilocam.events.reports.story.importance import is_parked_thing, rank_subject
 from kilocam.events.search.query_parser import class_noun
 from kilocam.events.types import Event
 from kilocam.events.weak_classes import sure_label
@@ -103,6 +103,14 @@ def name_subject(facts: StoryFacts) -> str:
     if not sure_label(main):
         return translate("something")
     return _name_many(main, facts) if main.label in facts.several else _name_one(main)
+
+
+def list_subjects(facts: StoryFacts) -> tuple[str, ...]:
+    """The classes that a story names, people first. `unknown` stands for doubtful ones alone."""
+    paths = {each.event.id: each.path for each in facts.candidates}
+    events = sorted((*facts.events, *facts.recognised), key=rank_subject)
+    labels = [sure_label(e) for e in events if not is_scenery(e, paths.get(e.id, NO_PATH))]
+    return tuple(dict.fromkeys(filter(None, labels))) or ((UNKNOWN,) if labels else ())
 
 
 def is_scenery(event: Event, path: ObjectPath) -> bool:

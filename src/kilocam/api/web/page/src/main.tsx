@@ -114,17 +114,19 @@ function SignedIn({ route, fleet }: { route: Route; fleet: CameraListState }) {
           <TopBar {...{ place, wanted, want }} unseen={inbox.data?.filter((each) => !each.acknowledged).length}>
             {isRegional(place) && <RegionSwitch {...{ region, setRegion }} />}
           </TopBar>
-          <SilentRegionsBanner view={[place, id, region, wanted.words].join()} />
-          <VideoDrop />
         </>
       )}
-      {fleet.trouble && (
-        <p class="trouble banner" role="alert">
-          {fleet.trouble.message}
-        </p>
-      )}
-      {place === "" && !!fleet.cameras?.length && <ModelOffer />}
-      {isFirst === false && <TimeZoneWarning />}
+      <aside aria-label={t("Notices")}>
+        {!session.live_only && <SilentRegionsBanner view={[place, id, region, wanted.words].join()} />}
+        {!session.live_only && <VideoDrop />}
+        {fleet.trouble && (
+          <p class="trouble banner" role="alert">
+            {fleet.trouble.message}
+          </p>
+        )}
+        {place === "" && !!fleet.cameras?.length && <ModelOffer />}
+        {isFirst === false && <TimeZoneWarning />}
+      </aside>
       <main key={`${region} ${route.reloads}`} data-role={place === "camera" && session.operated.includes(id) ? "operator" : session.role}>
         {!session.live_only && <ReviewTabs place={place} />}
         {content() ||

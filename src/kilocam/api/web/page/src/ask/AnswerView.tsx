@@ -10,7 +10,7 @@ import { formatWhen } from "../format";
 import { MissingModel } from "./MissingModel";
 import { CurrentPictureOut, Plan, SectionOut } from "../operations";
 import { PlanChips } from "./PlanChips";
-import { IncidentLines } from "../review/Reading";
+import { IncidentLines } from "../review/IncidentLines";
 import { divideAnswer } from "./answerText";
 import { useCameraName } from "../session";
 import { AnswerState, isFromModel, isOpen } from "./conversation";
@@ -29,7 +29,7 @@ type Props = {
   stop: () => void;
   askPlan: (plan?: Plan) => void; // without a plan, the sentence is asked again
   askQuestion: (words: string) => void;
-  showCard: (card: Card, place: string) => ComponentChildren;
+  showCard: (card: Card) => ComponentChildren;
 };
 
 export function AnswerView(given: Props) {
@@ -107,8 +107,7 @@ export function AnswerView(given: Props) {
 }
 
 function CitedFootage({ answer: { reply, cards }, showCard, sections, isPreview, opensFirst }: Props & { sections: SectionOut[]; isPreview: boolean }) {
-  const wall = (shown: Card[], place: string) =>
-    !!shown.length && <div class="event-cards">{shown.map((card) => showCard(card, place))}</div>;
+  const wall = (shown: Card[]) => !!shown.length && <div class="event-cards">{shown.map(showCard)}</div>;
   return (
     <>
       {!!reply?.pictures?.length && (
@@ -121,12 +120,12 @@ function CitedFootage({ answer: { reply, cards }, showCard, sections, isPreview,
       {sections.map(({ kind, text, event_ids: ids, lines = [] }, at) => (
         <section key={kind} data-testid="summary-section" data-kind={kind}>
           {text && <p lang={reply!.language}>{text}</p>}
-          <IncidentLines {...{ lines }} lang={reply!.language} opensFirst={opensFirst && !at} />
-          {!lines.length && wall([...new Set(ids)].flatMap((id) => cards.filter((card) => card.id === id)), kind)}
+          <IncidentLines {...{ lines }} opensFirst={opensFirst && !at} />
+          {!lines.length && wall([...new Set(ids)].flatMap((id) => cards.filter((card) => card.id === id)))}
         </section>
       ))}
       {isPreview && !!cards.length && <h2>{t("What it would have found yesterday")}</h2>}
-      {!sections.length && wall(cards, "cited")}
+      {!sections.length && wall(cards)}
     </>
   );
 }

@@ -5,8 +5,7 @@ import { event } from "../api";
 import { AlertMe, mayOpenAlert } from "../alerts/openAlert";
 import { alertFor } from "../alerts/SentenceForm";
 import { CountChart } from "../charts/CountChart";
-import { Clip } from "../events/EventCard";
-import { EventPicture } from "../events/EventPicture";
+import { EventCard } from "../events/EventCard";
 import { keepClips } from "../evidence/KeepFootage";
 import { formatWhen } from "../format";
 import { t } from "../i18n";
@@ -130,21 +129,20 @@ export function ResultCard({ result, reply: { language: lang, statements } }: { 
       )}
       {model && <Reading model={model} />}
       {!!counts.length && <CountChart {...{ counts, grouping }} />}
-      {!!footage.length && <Pictures footage={footage} lang={lang} />}
+      {!!footage.length && <Pictures footage={footage} />}
       {proposal && <ProposalButton {...proposal} />}
     </div>
   );
 }
 
-function Pictures({ footage, lang }: { footage: FootageRow[]; lang?: string }) {
+function Pictures({ footage }: { footage: FootageRow[] }) {
   const few = useMedia(PHONE) ? 2 : 4;
   const [isWhole, setWhole] = useState(false);
-  const [playing, play] = useState("");
   return (
     <>
       <div class="event-cards">
         {footage.slice(0, isWhole ? undefined : few).map((row) => (
-          <FootageCard key={row.handle} {...{ row, lang, play }} playing={playing === row.handle} />
+          <FootageCard key={row.handle} row={row} />
         ))}
       </div>
       {footage.length > few && (
@@ -156,35 +154,12 @@ function Pictures({ footage, lang }: { footage: FootageRow[]; lang?: string }) {
   );
 }
 
-type Playable = { row: FootageRow; lang?: string; playing: boolean; play: (handle: string) => void };
-
-function FootageCard({ row, lang, playing, play }: Playable) {
+function FootageCard({ row }: { row: FootageRow }) {
   // Only the event knows where its object is in the picture.
   const { data, trouble } = useLoad(async () => (row.event_id ? event(encodeURIComponent(row.event_id)) : null));
-  const shown = { ...row, box: data?.box ?? WHOLE_PICTURE, class: data?.class };
-  return (
-    <article class="card event-card" data-testid="footage">
-      <div class="picture">
-        {playing ? (
-          <Clip card={shown} stop={() => play("")} />
-        ) : (
-          <button class="play-event" onClick={() => play(row.handle)}>
-            <span class="visually-hidden">{t("Play {0}", row.text)}</span>
-            {(data !== undefined || trouble) && <EventPicture event={shown} />}
-            <Play aria-hidden="true" />
-          </button>
-        )}
-      </div>
-      <footer>
-        <a href={linkTo(row)}>
-          <strong>{formatWhen(Date.parse(row.start))}</strong>
-        </a>
-        <bdi class="dim" lang={lang}>
-          {row.text}
-        </bdi>
-      </footer>
-    </article>
-  );
+  if (data === undefined && !trouble) return <div class="card" aria-busy="true" />;
+  const shown = { box: WHOLE_PICTURE, ...data, ...row, text: data?.text, id: row.event_id ?? "" };
+  return <EventCard event={shown} title={data ? undefined : row.text} details={<bdi>{row.text}</bdi>} testId="footage" />;
 }
 
 /** It opens a form, and nothing is saved before the user sends that. */

@@ -19,7 +19,6 @@ export function Thread({ earlier, answer, ...given }: { earlier: AnswerState[] }
             {...given}
             answer={each}
             isEarlier={each !== answer}
-            showCard={(card, place) => given.showCard(card, `${at} ${place}`)}
           />
         </article>
       ))}

@@ -1,5 +1,4 @@
 // Erases an event or a time of a camera: preview, reason, progress, result.
-import { Eraser } from "lucide-preact";
 import { useState } from "preact/hooks";
 import { ApiError, api } from "../api";
 import { formatDuration } from "../format";
@@ -13,7 +12,6 @@ import { reloadView, setQuery } from "../route";
 import { useShared } from "../session";
 import { closeDialog, openDialog, useFocusInDialog } from "../ui/Dialog";
 import { Field, Form, Trouble, Values } from "../ui/Form";
-import { IconButton } from "../ui/IconButton";
 import { useLoad } from "../ui/useLoad";
 import { ErasedTime, ErasureReport, OutOfReach } from "./ErasureReport";
 import "./erasing.css";
@@ -23,10 +21,6 @@ type Wanted = { id: string } | { id: string; from: string; to: string };
 
 export const openErasure = (wanted: Wanted): void =>
   openDialog("from" in wanted ? t("Erase footage") : t("Erase this event"), <EraseDialog wanted={wanted} />);
-
-export const EraseButton = ({ id }: { id: string }) => (
-  <IconButton icon={Eraser} label={t("Erase this event")} onClick={() => openErasure({ id })} />
-);
 
 /** Lists, answers, pictures and buffered video of the open view may hold what was erased. */
 function forgetErased(): void {

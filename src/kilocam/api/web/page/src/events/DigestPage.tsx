@@ -1,13 +1,12 @@
 // One day of the site: what matters most, what was unusual, how much was seen, which cameras have something missing.
 import { CalendarOff } from "lucide-preact";
-import { useState } from "preact/hooks";
 import { api } from "../api";
 import { DayChoice, addDays, isDay } from "../charts/DayChoice";
-import { DigestOut, EventOut, MissingOut } from "../operations";
+import { DigestOut, MissingOut } from "../operations";
 import { EmptyState } from "../ui/EmptyState";
-import { EventCard, card } from "./EventCard";
+import { EventCard } from "./EventCard";
 import { HourChart } from "../charts/HourChart";
-import { IncidentLines } from "../review/Reading";
+import { IncidentLines } from "../review/IncidentLines";
 import { NO_FILTERS, addressOf } from "../charts/filters";
 import { classFamily, classIcon, countClass } from "../ui/classes";
 import { formatDay, formatMinute } from "../format";
@@ -44,7 +43,6 @@ export function DigestPage({ day }: { day: string }) {
 
 function Summary({ day }: { day: string }) {
   const { data: shown, trouble } = useLoad(() => api("show_digest", { day, language }));
-  const [playing, play] = useState("");
   if (!shown) return trouble ? <NoSummary {...{ day, trouble }} /> : <p class="note">{t("Loading…")}</p>;
   return (
     <div class="day-summary" data-testid="digest">
@@ -63,7 +61,7 @@ function Summary({ day }: { day: string }) {
       </div>
       {!!shown.incidents?.length && <h2>{t("What matters most")}</h2>}
       <IncidentLines lines={shown.incidents ?? []} />
-      <Unusual {...{ shown, playing, play }} />
+      <Unusual shown={shown} />
       <h2>{t("By hour")}</h2>
       <HourChart filters={{ ...NO_FILTERS, day }} />
       <MissingFootage {...shown.coverage} unknown={describeUnknown(shown)} />
@@ -91,30 +89,7 @@ function NoSummary({ day, trouble }: { day: string; trouble: string }) {
   );
 }
 
-type Listed = { shown: DigestOut; playing: string; play: (id: string) => void };
-type Remarked = { what: string; event?: EventOut | null };
-
-/** One event can stand under two remarks. */
-function Pictures({ items, playing, play }: Omit<Listed, "shown"> & { items: Remarked[] }) {
-  if (!items.some(({ event }) => event)) return null;
-  return (
-    <div class="event-cards">
-      {items.map(
-        ({ what, event }) =>
-          event && (
-            <EventCard
-              key={what + event.id}
-              card={{ ...card(event.id, event), remark: what }}
-              playing={what + event.id === playing}
-              play={(id) => play(id && what + id)}
-            />
-          ),
-      )}
-    </div>
-  );
-}
-
-function Unusual({ shown, ...player }: Listed) {
+function Unusual({ shown }: { shown: DigestOut }) {
   const { unusual, unusual_more: more, compared } = shown;
   const none =
     compared < 3 ? t("Not known yet: this needs three earlier days to compare with.") : t("Nothing.");
@@ -122,7 +97,9 @@ function Unusual({ shown, ...player }: Listed) {
     <>
       <h2>{t("Unusual")}</h2>
       {!unusual.length && <p class="dim">{describeUnknown(shown) || none}</p>}
-      <Pictures items={unusual} {...player} />
+      {unusual.some(({ event }) => event) && (
+        <div class="event-cards">{unusual.map(({ what, event }) => event && <EventCard key={what + event.id} event={event} remark={what} />)}</div>
+      )}
       <ul>{unusual.map(({ what, event }) => !event && <li key={what}>{what}</li>)}</ul>
       {!!more && <p class="dim">{t("{0} more", more)}</p>}
     </>

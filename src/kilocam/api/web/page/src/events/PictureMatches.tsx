@@ -36,22 +36,15 @@ export const NotChecked = () => (
   </span>
 );
 
-type Closest = { found: Found[]; playing: string; play: (id: string) => void };
-
 /** Bad matches are no results, so they are shown only on request. */
-export function ClosestEvents({ found, playing, play }: Closest) {
+export function ClosestEvents({ found }: { found: Found[] }) {
   if (!found.length) return null;
   return (
     <details class="closest" data-testid="closest">
       <summary>{t("Show the closest pictures anyway")}</summary>
       <div class="event-cards">
         {found.map((each) => (
-          <EventCard
-            key={each.event_id}
-            card={{ ...card(each.event_id, each), remark: t("No good match") }}
-            playing={each.event_id === playing}
-            play={play}
-          />
+          <EventCard key={each.event_id} event={card(each.event_id, each)} remark={t("No good match")} />
         ))}
       </div>
     </details>

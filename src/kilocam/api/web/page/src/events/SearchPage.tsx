@@ -1,5 +1,5 @@
 // Search: what words find, what an answer cites, or what looks like an event or a picture.
-import { ArrowLeft, Route, SearchX } from "lucide-preact";
+import { ArrowLeft, Layers, Route, SearchX } from "lucide-preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { api } from "../api";
 import { AlertMe } from "../alerts/openAlert";
@@ -12,11 +12,13 @@ import { FollowUpField, Thread } from "../ask/Thread";
 import { EmptyState } from "../ui/EmptyState";
 import { IconButton } from "../ui/IconButton";
 import { KindFilters, NO_KIND } from "./KindFilters";
+import { MenuItem } from "../ui/Menu";
 import { SearchExamples } from "./SearchExamples";
 import { SearchFilters } from "./SearchFilters";
 import { Thumbnail } from "./ImageSearch";
 import { Trouble } from "../ui/Form";
 import { isOpen } from "../ask/conversation";
+import { linkToEvent } from "../player/address";
 import { restoreScroll, setQuery } from "../route";
 import { useAnswer } from "../ask/useAnswer";
 import { useLoad } from "../ui/useLoad";
@@ -24,6 +26,7 @@ import { useResults } from "./useResults";
 import { useReviewed } from "./useReviewed";
 import { useSilentRegions } from "../regions/silentRegions";
 import { t } from "../i18n";
+import "./search.css";
 
 /** What the address holds beside the words. `open` is the best event of an incident that is shown whole. */
 const NO_CHOICE = { like: "", class: "", camera: "", open: "", ...NO_KIND };
@@ -64,10 +67,13 @@ export function SearchPage({ query, wanted, want }: Given) {
   const isPlainFind = intent === "find" && reply?.answered_by === "built-in" && !(reply.read_as || further || related || per);
   const alsoSearches = asked && !wanted.plan && (isPlainFind || (!!answer.trouble && !earlier.length));
   const searched = !asked || alsoSearches ? words : "";
-  const { list, trouble, playing, play, showMore } = useResults({ ...choice, picture, words: searched });
-  const isCited = (card: Card) => eventIds(card).every((id) => answer.cards.some((each) => each.id === id));
+  const { list, trouble, showMore } = useResults({ ...choice, picture, words: searched });
+  const isCited = (card: Card) => !isFiltered && answer.cards.some(({ id }) => id === card.id);
   const cards = (list?.cards ?? [])
-    .filter((card) => isFiltered || !isCited(card))
+    .flatMap((card) => {
+      const [first, ...beside] = [card, ...card.beside].filter((each) => !isCited(each));
+      return first ? [{ ...first, beside }] : [];
+    })
     .flatMap((card) => (card.id === choice.open ? [card, ...card.beside] : [card]));
   const showsSearch = !asked || !!cards.length || isFiltered;
   const closest = list?.answer?.pictures?.closest ?? [];
@@ -82,18 +88,22 @@ export function SearchPage({ query, wanted, want }: Given) {
     document.querySelector<HTMLElement>("[role=search] input")!.focus();
   };
 
-  /** `place` tells apart the cards of an event that is shown twice. */
-  const showCard = (card: Card, place = "") => (
-    <EventCard
-      key={card.id}
-      {...{ card, seen, markSeen }}
-      words={searched}
-      playing={place + card.id === playing}
-      play={(id) => play(id && place + id)}
-      opened={card.id === choice.open}
-      open={(open) => choose({ open })}
-    />
-  );
+  const showCard = (card: Card) => {
+    const isUnfolded = card.id === choice.open;
+    const ids = isUnfolded ? [card.id] : eventIds(card);
+    const label = isUnfolded ? t("Less") : t("{0} more of this incident", card.beside.length);
+    return (
+      <EventCard
+        key={card.id}
+        event={card}
+        href={linkToEvent(card) + (searched && `&q=${encodeURIComponent(searched)}`)} // the timeline shows their hits
+        folded={ids.length - 1}
+        seen={ids.every((id) => seen.includes(id))}
+        markSeen={(isSeen) => markSeen(ids, isSeen)}
+        actions={!!card.beside.length && <MenuItem icon={Layers} label={label} onClick={() => choose({ open: isUnfolded ? "" : card.id })} />}
+      />
+    );
+  };
 
   return (
     <div class={asked ? "search-page asked" : "search-page"}>
@@ -129,7 +139,7 @@ export function SearchPage({ query, wanted, want }: Given) {
       <div class="event-cards" data-testid="event-list">
         {cards.map((card) => showCard(card))}
       </div>
-      <ClosestEvents found={closest} playing={playing} play={play} />
+      <ClosestEvents found={closest} />
       {list?.more && (
         <p class="bar more">
           <button onClick={showMore}>{list.more.label}</button>

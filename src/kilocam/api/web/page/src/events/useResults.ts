@@ -112,10 +112,8 @@ function useNewestList() {
 export function useResults(wanted: Wanted) {
   const { words, like, picture, kind, sound, state_box, state, face } = wanted;
   const { list, trouble, show, forget } = useNewestList();
-  const [playing, play] = useState(""); // an event: new results must not push it away
   useLayoutEffect(() => {
     forget(!!words); // while one types, the last results stay
-    play("");
     if (!words && !like && !picture && !kind) return;
     const controller = new AbortController();
     const timer = setTimeout(() => show(loadList(wanted, controller.signal)), words ? TYPING_MS : 0);
@@ -126,14 +124,14 @@ export function useResults(wanted: Wanted) {
   }, [words, like, picture, wanted.class, wanted.camera, kind, sound, state_box, state, face]);
 
   useEffect(() => {
-    if (!list?.renew || playing) return;
+    if (!list?.renew) return;
     const timer = setInterval(() => {
-      if (document.hidden) return;
+      if (document.hidden || document.querySelector(".event-card .menu-list")) return; // an open menu must stay
       clearInterval(timer);
       show(list.renew!());
     }, CHECK_PAUSE_MS);
     return () => clearInterval(timer);
-  }, [list, playing]);
+  }, [list]);
 
   const showMore = () => {
     const { more, answer, cards } = list!;
@@ -141,5 +139,5 @@ export function useResults(wanted: Wanted) {
     const before = more!.instead ? [] : cards;
     show(more!.load().then((next) => ({ ...next, answer, cards: [...before, ...next.cards] })));
   };
-  return { list, trouble, playing, play, showMore };
+  return { list, trouble, showMore };
 }

@@ -1,13 +1,11 @@
 // The stops of a route in order of time, each with its sightings.
-import { Route, X } from "lucide-preact";
-import { EventPicture } from "../events/EventPicture";
-import { IconButton } from "../ui/IconButton";
-import { SightingOut } from "../operations";
+import { X } from "lucide-preact";
+import { EventCard } from "../events/EventCard";
+import { MenuItem } from "../ui/Menu";
 import { Stop } from "./stops";
 import { formatWhen } from "../format";
 import { useCameraName } from "../session";
 import { t } from "../i18n";
-import { linkToEvent } from "../player/address";
 
 const MINUTE_MS = 60_000;
 const REASONS = {
@@ -24,7 +22,6 @@ export function StopList({ stops, leaveOut }: { stops: Stop[]; leaveOut: LeaveOu
     <ol class="route-stops">
       {stops.map(({ id, number, camera, from, sightings }, at) => {
         const minutes = Math.round((from - (stops[at - 1]?.to ?? from)) / MINUTE_MS);
-        const title = `${nameOf(camera)} · ${formatWhen(from)}`;
         return (
           <li key={id} id={`stop-${number}`} tabIndex={-1} data-testid="stop">
             <div class="stop-title">
@@ -37,35 +34,20 @@ export function StopList({ stops, leaveOut }: { stops: Stop[]; leaveOut: LeaveOu
             </p>
             <div class="sightings">
               {sightings.map((sighting) => (
-                <Sighting key={sighting.id} {...{ sighting, title, leaveOut }} />
+                <EventCard
+                  key={sighting.id}
+                  event={{ ...sighting, likeness: null }}
+                  title={REASONS[sighting.reason]}
+                  place=""
+                  isCurrent={sighting.reason === "start"}
+                  actions={sighting.reason !== "start" && <MenuItem icon={X} label={t("Leave out")} onClick={() => leaveOut(sighting.id)} />}
+                  testId="sighting"
+                />
               ))}
             </div>
           </li>
         );
       })}
     </ol>
-  );
-}
-
-type Given = { sighting: SightingOut; title: string; leaveOut: LeaveOut };
-
-function Sighting({ sighting, title, leaveOut }: Given) {
-  const { id, reason } = sighting;
-  return (
-    <div class="card sighting" data-reason={reason} data-testid="sighting">
-      <a class="picture" href={linkToEvent(sighting)}>
-        <span class="visually-hidden">{t("Play {0}", title)}</span>
-        <EventPicture event={sighting} />
-      </a>
-      <footer>
-        <small>{REASONS[reason]}</small>
-        {reason !== "start" && (
-          <>
-            <IconButton icon={Route} label={t("Follow from here")} href={`#/follow/${id}`} />
-            <IconButton icon={X} label={t("Leave out")} onClick={() => leaveOut(id)} />
-          </>
-        )}
-      </footer>
-    </div>
   );
 }

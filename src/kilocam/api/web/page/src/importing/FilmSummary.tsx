@@ -8,7 +8,7 @@ import { Card, EventCard } from "../events/EventCard";
 import { SearchInput } from "../events/SearchField";
 import { t } from "../i18n";
 import { Plan } from "../operations";
-import { Period, linkToEvent } from "../player/address";
+import { Period } from "../player/address";
 import { Player } from "../player/usePlayer";
 import { linkToReview } from "../review/filters";
 import { ShiftButton } from "./ShiftDialog";
@@ -51,9 +51,7 @@ export function FilmSummary({ player: { id, jumps }, film }: { player: Player; f
     click.preventDefault();
     play(event, at);
   };
-  const showCard = (card: Card) => (
-    <EventCard key={card.id} card={card} playing={false} play={() => (card.camera === id ? play(card.id, card.start) : location.assign(linkToEvent(card)))} />
-  );
+  const showCard = (card: Card) => <EventCard key={card.id} event={card} />;
   // The player's clock draws the page five times a second. Its own list has the events of the summary.
   const answerView = useMemo(
     () => (

@@ -6,6 +6,8 @@ import { Camera, api } from "../api";
 import { Choose, WallChoice, useWallChoice } from "./useWallChoice";
 import { EmptyState } from "../ui/EmptyState";
 import { LayoutOut } from "../operations";
+import { Overview } from "./Overview";
+import { PHONE, useMedia } from "../ui/useMedia";
 import { Pager, usePages } from "./Pager";
 import { RecentStrip } from "./RecentStrip";
 import { SitePlan } from "./Layouts";
@@ -24,17 +26,27 @@ import "./wall.css";
 const ACTIVE_MS = 3000;
 const MIN_TO_ENLARGE = 5; // fewer tiles are all large
 const MIN_ROOM_PX = 640; // on a phone, a large tile leaves too little for the others
+const MAX_FEW = 4; // so many fit below a phone's overview
 const HELD_MS = 3000;
 
 type Given = { silentSince: number | null };
 
 export function CameraGrid({ silentSince }: Given) {
   const { cameras, session } = useShared();
-  return cameras.length ? <Wall silentSince={silentSince} /> : <NoCameras mayAdd={isOperator(session)} />;
+  const hasOverview = useMedia(PHONE) && !session.live_only;
+  if (!cameras.length) return <NoCameras mayAdd={isOperator(session)} />;
+  return (
+    <>
+      <h1 class="visually-hidden">{t("Cameras")}</h1>
+      {hasOverview && <Overview />}
+      <Wall silentSince={silentSince} />
+    </>
+  );
 }
 
 function Wall({ silentSince }: Given) {
   const { session } = useShared();
+  const isPhone = useMedia(PHONE);
   const cameras = useRegionCameras();
   const [choice, choose] = useWallChoice();
   const [saves, setSaves] = useState(isDataSaverOn);
@@ -52,8 +64,7 @@ function Wall({ silentSince }: Given) {
   const hasRoom = pages.shown.length >= MIN_TO_ENLARGE && room.width >= MIN_ROOM_PX;
   const enlarges = choice.enlarge ? choice.enlarge === "on" : hasRoom;
   return (
-    <div ref={page} class="live-wall">
-      <h1 class="visually-hidden">{t("Cameras")}</h1>
+    <div ref={page} class={inView.length > MAX_FEW ? "live-wall many" : "live-wall"}>
       <div class="wall-bar">
         <WallFilters {...{ choice, choose, inView, silentSince }} layouts={layouts.data ?? []} />
         <Pager {...pages} />
@@ -70,7 +81,7 @@ function Wall({ silentSince }: Given) {
           )}
         </div>
       </div>
-      {!session.live_only && !choice.strip && !saves && <RecentStrip cameras={inView} />}
+      {!session.live_only && !choice.strip && !saves && !isPhone && <RecentStrip cameras={inView} />}
     </div>
   );
 }

@@ -1,14 +1,11 @@
 // Below the wall: the events of the user's unseen messages, then the last other events.
-import { Bell } from "lucide-preact";
 import { Camera, api, iso } from "../api";
 import { EventOut } from "../operations";
-import { EventPicture } from "../events/EventPicture";
-import { className } from "../ui/classes";
+import { EventCard } from "../events/EventCard";
 import { formatDay, formatMinute, formatWhen } from "../format";
-import { useCameraName, useShared } from "../session";
+import { useShared } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
-import { linkToEvent } from "../player/address";
 
 const AGAIN_MS = 20_000; // each new picture costs the server a decoding
 const BUSY_AGAIN_MS = 60_000; // where all pictures would be new each time
@@ -57,23 +54,13 @@ const shortTime = (time: number): string =>
 
 export function RecentStrip({ cameras }: { cameras: Camera[] }) {
   const { user } = useShared().session;
-  const nameOf = useCameraName();
   const ids = cameras.map(({ id }) => id);
   const recent = useLoad(() => loadRecent(ids, !!user), [ids.join()], intervalOf).data;
   if (!recent?.length) return null;
   return (
     <section class="wall-strip" aria-label={t("Latest events")} data-testid="recent">
       {recent.map((event) => (
-        <a key={event.id} class="card" href={linkToEvent(event)}>
-          <div aria-hidden="true">
-            <EventPicture event={event} />
-          </div>
-          <strong class={event.alert && "trouble"}>
-            {event.alert && <Bell role="img" aria-label={t("Alert")} />} {event.alert || className(event.class)}
-          </strong>
-          <span>{nameOf(event.camera)}</span>
-          <span class="dim">{shortTime(Date.parse(event.start))}</span>
-        </a>
+        <EventCard key={event.id} event={event} title={event.alert && t("Alert: {0}", event.alert)} when={shortTime(Date.parse(event.start))} />
       ))}
     </section>
   );

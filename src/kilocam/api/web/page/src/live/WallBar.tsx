@@ -1,6 +1,6 @@
 // The controls above the wall: which cameras it shows, and how.
 import { useEffect, useState } from "preact/hooks";
-import { TriangleAlert } from "lucide-preact";
+import { DoorOpen, TriangleAlert } from "lucide-preact";
 import { Camera } from "../api";
 import { Choose, WallChoice } from "./useWallChoice";
 import { DataSaverButton } from "../ui/DataSaver";
@@ -9,6 +9,7 @@ import { IconButton } from "../ui/IconButton";
 import { LayoutForm } from "./Layouts";
 import { LayoutOut } from "../operations";
 import { Menu } from "../ui/Menu";
+import { PHONE, useMedia } from "../ui/useMedia";
 import { formatMinute, formatMoment } from "../format";
 import { groupsOf, isOperator, useShared } from "../session";
 import { hasFault, summaryOf } from "./cameraState";
@@ -16,16 +17,19 @@ import { openDialog } from "../ui/Dialog";
 import { useRotation } from "./Pager";
 import { t } from "../i18n";
 
+const MAX_UNSEARCHED = 8; // a phone shows so many cameras at once
+
 type Chosen = { choice: WallChoice; choose: Choose };
 type FilterProps = Chosen & { inView: Camera[]; layouts: LayoutOut[]; silentSince: number | null };
 
 export function WallFilters({ choice, choose, inView, layouts, silentSince }: FilterProps) {
   const { cameras, session } = useShared();
   const ill = inView.filter(hasFault).length;
+  const few = useMedia(PHONE) && !session.live_only ? MAX_UNSEARCHED : 1;
   return (
     <>
       <ViewChoice {...{ choice, choose, layouts }} />
-      {cameras.length > 1 && (
+      {(cameras.length > few || choice.find) && (
         <input
           type="search"
           aria-label={t("Find a camera")}
@@ -103,6 +107,7 @@ type MenuProps = Chosen & {
 
 export function WallMenu({ choice, choose, found, layout, enlarges, saves, setSaves, reload }: MenuProps) {
   const { cameras, session } = useShared();
+  const isPhone = useMedia(PHONE);
   const own = layout?.shared && !isOperator(session) ? undefined : layout;
   const show = (view: string) => {
     choose({ view, page: "" });
@@ -112,10 +117,11 @@ export function WallMenu({ choice, choose, found, layout, enlarges, saves, setSa
   const editLayout = () => openDialog(t("Layout"), <LayoutForm layout={own} {...{ shown, show }} />);
   return (
     <div class="wall-tools">
+      {!session.live_only && <IconButton icon={DoorOpen} label={t("States")} href="#/states" showLabel />}
       <FullScreenButton of="main" />
       <Menu label={t("Wall options")}>
         {cameras.length > 1 && <Arrangement {...{ choice, choose, enlarges }} />}
-        {!session.live_only && !saves && (
+        {!session.live_only && !saves && !isPhone && (
           <label>
             {t("Latest events")}
             <input

@@ -36,7 +36,7 @@ export function useGivenName(event: string): string | undefined {
 export function NameButton({ id, camera }: { id: string; camera: string }) {
   if (!useLoad(loadFaceCameras).data?.includes(camera)) return null;
   const open = () => openDialog(t("This is…"), <NameForm event={id} />);
-  return <IconButton class="name-it" icon={UserRoundPlus} label={t("This is…")} onClick={open} />;
+  return <IconButton icon={UserRoundPlus} label={t("This is…")} onClick={open} showLabel />;
 }
 
 function NameForm({ event }: { event: string }) {

@@ -1,15 +1,12 @@
 // The events of the shown time as pictures, or the hits of a search or a box.
 import { useMemo, useState } from "preact/hooks";
-import { Route, X } from "lucide-preact";
-import { CorrectButtons } from "../corrections/CorrectButtons";
-import { EventPicture } from "../events/EventPicture";
+import { X } from "lucide-preact";
+import { EventCard } from "../events/EventCard";
 import { formatClock, formatDate, formatDay, humanise } from "../format";
 import { language, t } from "../i18n";
-import { FaceLabel } from "../people/FaceLabel";
 import { useSilentRegions } from "../regions/silentRegions";
-import { useCameraName } from "../session";
 import { IconButton } from "../ui/IconButton";
-import { QueuedPicture } from "./QueuedPicture";
+import { FAULT_NAMES } from "./CameraFaults";
 import { ListedEvent, colourOf, countClasses, nameOfClass } from "./timeline/timelineEvents";
 import { useEventList } from "./timeline/useEventList";
 import { Player } from "./usePlayer";
@@ -127,30 +124,31 @@ function NothingFound({ player: { shown } }: { player: Player }) {
 }
 
 function EventItem({ event, player: { playback, jumps, several } }: { event: ListedEvent; player: Player }) {
-  const nameOf = useCameraName();
   const at = Date.parse(event.at);
   const isCurrent = !playback.isLive && at - 1500 <= playback.now && playback.now <= Date.parse(event.end);
   const label = event.class;
-  const hasRoute = !["text", "state"].includes(label) && (event.box[2]! < 1 || event.box[3]! < 1);
+  const day = formatDay(at) === formatDay(Date.now()) ? "" : `${formatDate(at)}, `;
+  const open = (click: MouseEvent) => {
+    if (click.ctrlKey || click.metaKey) return;
+    click.preventDefault();
+    jumps.show(event);
+  };
   // The player's clock draws the page five times a second.
   return useMemo(
     () => (
-      <li data-testid="player-event" aria-current={isCurrent}>
-        <button title={event.title} onClick={() => jumps.show(event)}>
-          <QueuedPicture>
-            <EventPicture event={event} />
-          </QueuedPicture>
-          <span class="caption">
-            <i style={{ color: `var(--${colourOf(label)})` }} /> <b>{formatClock(at)}</b> {label === "state" ? event.title : nameOfClass(label)}
-          </span>
-          <FaceLabel id={event.id} face={event.face} name={event.name} />
-          {formatDay(at) !== formatDay(Date.now()) && <small class="caption">{formatDate(at)}</small>}
-          {several && <small class="caption">{nameOf(event.camera)}</small>}
-        </button>
-        {hasRoute && <IconButton icon={Route} label={t("Follow")} href={`#/follow/${event.id}`} />}
-        <CorrectButtons event={event} />
+      <li>
+        <EventCard
+          event={{ start: event.at, ...event }}
+          title={label in FAULT_NAMES ? nameOfClass(label) : undefined}
+          when={day + formatClock(at)}
+          place={several ? undefined : ""}
+          onOpen={open}
+          isCurrent={isCurrent}
+          isQueued
+          testId="player-event"
+        />
       </li>
     ),
-    [event, isCurrent, nameOf(event.camera)],
+    [event, isCurrent],
   );
 }

@@ -7,12 +7,12 @@ import { t } from "../i18n";
 import { CameraStateLabel, isRecording } from "../live/LiveView";
 import { NextIncident } from "../review/NextIncident";
 import { playerOrigin } from "../route";
-import { AddRuleMenu } from "../rules/RulesEditor";
+import { AddRuleItem, AddRuleMenu } from "../rules/RulesEditor";
 import { isOperator, operates, useCameraName, useShared } from "../session";
 import { DataSaverButton } from "../ui/DataSaver";
 import { openDialog } from "../ui/Dialog";
 import { IconButton } from "../ui/IconButton";
-import { Menu } from "../ui/Menu";
+import { Menu, MenuItem } from "../ui/Menu";
 import { PHONE, useMedia } from "../ui/useMedia";
 import { showKeys } from "./playerKeys";
 import { Player } from "./usePlayer";
@@ -32,32 +32,21 @@ export function PlayerHeader({ player, silentSince }: { player: Player; silentSi
   const showsState = isImported(camera)
     ? showLabel
     : camera && (!isRecording(camera) || camera.status.reason || camera.status.sub_stream_problem);
+  // A narrow window has them in the menu, so that the name stays whole. One that is on stays in sight.
+  const tools = several
+    ? []
+    : [
+        { icon: icons.ScanSearch, label: t("Who passed here?"), pressed: player.isDrawing || !!player.area, onClick: player.toggleArea },
+        { icon: icons.CircleHelp, label: t("Why?"), pressed: player.explains, onClick: player.toggleWhy },
+      ];
   return (
     <div class="player-header">
       <IconButton icon={icons.ChevronLeft} label={toList ? t("Back") : t("All cameras")} href={origin || "#/"} />
       <h1>{ids.map(useCameraName()).join(", ")}</h1>
       {(showsState || silentSince !== null) && <CameraStateLabel {...{ camera, silentSince }} />}
-      <span class="spread" />
-      {origin.startsWith("#/review") && <NextIncident showLabel={showLabel} />}
-      {!several && (
-        <IconButton
-          icon={icons.ScanSearch}
-          label={t("Who passed here?")}
-          showLabel={showLabel}
-          pressed={player.isDrawing || !!player.area}
-          onClick={player.toggleArea}
-        />
-      )}
-      {!several && (
-        <IconButton
-          icon={icons.CircleHelp}
-          label={t("Why?")}
-          showLabel={showLabel}
-          pressed={player.explains}
-          onClick={player.toggleWhy}
-        />
-      )}
-      {mayDraw && <AddRuleMenu {...rules} camera={id} showLabel={isWide} />}
+      {origin.startsWith("#/review") && <NextIncident showLabel={isWide} />}
+      {tools.map((tool) => (isWide || tool.pressed) && <IconButton key={tool.label} {...tool} showLabel={isWide} />)}
+      {mayDraw && isWide && <AddRuleMenu {...rules} camera={id} />}
       {player.maySave && (
         <IconButton
           icon={icons.Scissors}
@@ -69,6 +58,8 @@ export function PlayerHeader({ player, silentSince }: { player: Player; silentSi
         />
       )}
       <Menu label={t("More")}>
+        {tools.map((tool) => !isWide && !tool.pressed && <MenuItem key={tool.label} {...tool} />)}
+        {mayDraw && !isWide && <AddRuleItem {...rules} camera={id} />}
         {!several && <CameraItems player={player} />}
         <IconButton
           icon={icons.Scan}

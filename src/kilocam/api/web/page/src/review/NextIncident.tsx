@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { IconButton } from "../ui/IconButton";
 import { cardsOf, leftListing } from "./useIncidents";
 import { markOf, sendMark } from "./useMarks";
-import { incidentLink } from "./IncidentEvents";
+import { incidentLink } from "../events/EventCard";
 import { t } from "../i18n";
 import { useShared } from "../session";
 

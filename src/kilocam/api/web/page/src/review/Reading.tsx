@@ -1,14 +1,8 @@
-// What a model reads in an incident's pictures, why it matters, and both as a line of a summary.
+// What a model reads in an incident's pictures, and why it matters.
 import { Eye, Flag } from "lucide-preact";
-import { DescriptionOut, ImportanceOut, IncidentLineOut } from "../operations";
-import { EventPicture } from "../events/EventPicture";
-import { Story } from "./Story";
+import { DescriptionOut, ImportanceOut } from "../operations";
 import { api } from "../api";
-import { className } from "../ui/classes";
-import { formatWhen } from "../format";
 import { language, t } from "../i18n";
-import { linkToEvent } from "../player/address";
-import { useCameraName } from "../session";
 import { useEffect, useState } from "preact/hooks";
 import { useLoad } from "../ui/useLoad";
 
@@ -38,7 +32,7 @@ export function Reasons({ importance }: { importance?: ImportanceOut }) {
 }
 
 /** The incident of an event that somebody has opened. The server describes it, unless that is done. */
-function useOpenedIncident(id: string) {
+export function useOpenedIncident(id: string) {
   const [event, setEvent] = useState("");
   useEffect(() => {
     const timer = setTimeout(() => setEvent(id), REST_MS);
@@ -54,33 +48,5 @@ export function OpenedIncident({ event }: { event: string }) {
     <p class="card opened-incident" data-testid="opened-incident">
       <Reading {...{ description }} /> <Reasons {...{ importance }} />
     </p>
-  );
-}
-
-type Lines = { lines: IncidentLineOut[]; lang?: string; opensFirst?: boolean };
-
-export function IncidentLines({ lines, lang, opensFirst }: Lines) {
-  const nameOf = useCameraName();
-  const opened = useOpenedIncident(opensFirst && !lines[0]?.description ? (lines[0]?.event.id ?? "") : "");
-  if (!lines.length) return null;
-  return (
-    <ul class="incident-lines" lang={lang}>
-      {lines.map(({ event, story, importance, description }, at) => {
-        const place = `${formatWhen(Date.parse(event.start))} · ${nameOf(event.camera)}`;
-        return (
-          <li key={event.id} class={importance.is_important ? "card important" : "card"} data-testid="incident-line">
-            <a href={linkToEvent(event)} aria-label={t("Play {0}", place)}>
-              <EventPicture event={{ ...event, title: "" }} />
-            </a>
-            <div>
-              <b>{place}</b>
-              <Reading description={description ?? (at ? null : opened?.description)} />
-              {story.length ? <Story clauses={story} /> : className(event.class)}
-              <Reasons {...{ importance }} />
-            </div>
-          </li>
-        );
-      })}
-    </ul>
   );
 }

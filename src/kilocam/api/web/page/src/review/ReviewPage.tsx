@@ -1,12 +1,13 @@
 // Review: the incidents of today and yesterday, or of one day, to work through until none is unseen.
+// It opens on those that stand out.
 import { ArrowUp, CheckCheck, Film, GalleryVerticalEnd, Keyboard, Unplug } from "lucide-preact";
 import { useState } from "preact/hooks";
 import { EmptyState } from "../ui/EmptyState";
 import { FilterBar } from "./FilterBar";
 import { Filters, NO_FILTERS, isNarrowed, linkToReview, readFilters } from "./filters";
 import { IconButton } from "../ui/IconButton";
-import { IncidentCard } from "./IncidentCard";
 import { IncidentCardOut, IncidentCount } from "../operations";
+import { Incidents } from "./Incidents";
 import { Listing, cardsOf, isImportant, useIncidents } from "./useIncidents";
 import { Notes } from "./Notes";
 import { announce, attempt } from "../ui/Dialog";
@@ -16,12 +17,23 @@ import { formatDate } from "../format";
 import { setQuery } from "../route";
 import { showKeys, useReviewKeys } from "./keys";
 import { t } from "../i18n";
-import { useMarks } from "./useMarks";
+import { markOf, useMarks } from "./useMarks";
 import { useShared } from "../session";
 import "./review.css";
 
 const MAX_IMPORTED = 4;
 const DAY_MS = 86_400_000;
+
+const standsOut = (card: IncidentCardOut): boolean => isImportant(card) || !!card.unusual;
+
+/** Only the server's count has the later pages. */
+function countRest(listing: Listing, unseen?: IncidentCount): string {
+  const cards = cardsOf(listing);
+  const loaded = cards.filter((card) => !standsOut(card)).length;
+  if (!listing.cursor || !unseen) return formatCount({ count: loaded, more: !!listing.cursor });
+  const shown = cards.filter((card) => standsOut(card) && !markOf(card).seen).length;
+  return formatCount({ ...unseen, count: Math.max(loaded, unseen.count - shown) });
+}
 
 function bySection(cards: IncidentCardOut[]): [string, IncidentCardOut[]][] {
   const sections = new Map<string, IncidentCardOut[]>();
@@ -34,8 +46,9 @@ function bySection(cards: IncidentCardOut[]): [string, IncidentCardOut[]][] {
 
 export function ReviewPage({ query }: { query: URLSearchParams }) {
   const [filters, setFilters] = useState(() => readFilters(query));
-  const { listing, trouble, reload, showMore, remember } = useIncidents(filters);
+  const { listing, trouble, reload, showMore } = useIncidents(filters);
   const { counts, mark, trouble: countTrouble } = useMarks(listing);
+  const [showsRest, setShowsRest] = useState(query.has("rest"));
   useReviewKeys();
   const change = (changed: Partial<Filters>) => {
     setQuery(changed);
@@ -43,6 +56,14 @@ export function ReviewPage({ query }: { query: URLSearchParams }) {
   };
   const cards = listing ? cardsOf(listing) : [];
   const isCurrent = listing?.filters === filters;
+  // Until the notes have come, nobody knows what is important. Then the list only grows.
+  const first = cards.filter(standsOut);
+  const mayFold = !!listing && !showsRest && !listing.filters.show && !isNarrowed(listing.filters);
+  const isFolded = mayFold && (!listing.notes || !!first.length) && (first.length < cards.length || !!listing.cursor);
+  const showRest = () => {
+    setQuery({ rest: "1" });
+    setShowsRest(true);
+  };
   return (
     <div class="review" aria-busy={!isCurrent && !trouble}>
       <FilterBar
@@ -62,17 +83,18 @@ export function ReviewPage({ query }: { query: URLSearchParams }) {
       )}
       {listing ? <Notes listing={listing} /> : !trouble && <p class="note">{t("Loading…")}</p>}
       {!filters.day && <ImportedDays camera={filters.camera} />}
-      {bySection(cards).map(([title, shown]) => (
+      {bySection(isFolded ? first : cards).map(([title, shown]) => (
         <section key={title}>
           <h2>{title}</h2>
-          <div class="incidents">
-            {shown.map((card) => (
-              <IncidentCard key={card.id} {...{ card, mark }} scope={listing!.scope} leave={remember} />
-            ))}
-          </div>
+          <Incidents cards={shown} scope={listing!.scope} mark={mark} />
         </section>
       ))}
-      {isCurrent && listing.cursor && (
+      {isFolded && (
+        <button class="older-incidents" data-testid="rest" onClick={showRest}>
+          {t("Show the rest ({0})", countRest(listing, counts?.unseen))}
+        </button>
+      )}
+      {isCurrent && !isFolded && listing.cursor && (
         <button class="older-incidents" onClick={attempt(showMore)}>
           {t("Show more")}
         </button>

@@ -1,4 +1,4 @@
-// The number of unseen incidents of today and yesterday, for the navigation.
+// A dot in the navigation, while today or yesterday have unseen incidents.
 import { useLayoutEffect } from "preact/hooks";
 import { api } from "../api";
 import { IncidentCount } from "../operations";
@@ -23,14 +23,5 @@ export function UnseenBadge() {
   }, []);
   if (!data?.count) return null;
   // Hidden from screen readers, so that the link keeps its name. Review's heading has the number.
-  return (
-    <span
-      class="badge"
-      data-testid="unseen-count"
-      title={t("{0} unseen", formatCount(data))}
-      aria-hidden="true"
-    >
-      {formatCount(data)}
-    </span>
-  );
+  return <i class="unseen-dot" data-testid="unseen-dot" title={t("{0} unseen", formatCount(data))} aria-hidden="true" />;
 }

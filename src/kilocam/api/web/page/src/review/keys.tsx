@@ -1,14 +1,15 @@
 // The keys of Review. They move the focus, and press the buttons of the card that has it.
+// A card itself takes "e" and "f".
 import { openDialog } from "../ui/Dialog";
 import { t } from "../i18n";
 import { useKeys } from "../ui/useKeys";
 
-const focusedCard = () => document.activeElement?.closest(".incident");
+const focusedCard = () => document.activeElement?.closest(".event-card");
 const press = (selector: string, within: ParentNode | null = focusedCard() ?? null) =>
   within?.querySelector<HTMLElement>(selector)?.click();
 
 function step(by: number): void {
-  const cards = [...document.querySelectorAll(".incident")];
+  const cards = [...document.querySelectorAll(".review .event-card")];
   const next = Math.max(0, cards.indexOf(focusedCard()!) + by);
   cards[next]?.querySelector("a")!.focus();
   cards[next]?.scrollIntoView({ block: "nearest" });
@@ -21,7 +22,7 @@ export function showKeys(): void {
     "k ←": t("Previous incident"),
     "↵": t("Open in the player"),
     s: t("Mark as seen"),
-    e: t("Show its events"),
+    e: t("Details"),
     f: t("Follow"),
     n: t("Show new incidents"),
     "⇧A": t("Mark all as seen"),
@@ -41,8 +42,6 @@ export function useReviewKeys(): void {
       press(".mark-it");
       step(1);
     },
-    e: () => press(".unfold"),
-    f: () => press(".follow-it"),
     n: () => press(".new-incidents", document),
     A: (shift) => shift && press(".review-head .main", document),
     z: () => press(".toast button", document),

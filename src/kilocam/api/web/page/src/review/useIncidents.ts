@@ -85,6 +85,9 @@ export function useIncidents(filters: Filters) {
     else if (!listing.notes) void addNotes(loadNotes(filters, listing.scope));
     return () => void round.current++;
   }, [filters]);
+  const newest = useRef(listing);
+  newest.current = listing;
+  useLayoutEffect(() => () => void (/^#\/(camera|follow)/.test(location.hash) && (left = newest.current)), []);
   useCorrections();
   const corrections = useRef(countCorrections());
   useLayoutEffect(() => {
@@ -101,7 +104,7 @@ export function useIncidents(filters: Filters) {
         : was,
     );
   };
-  return { listing, trouble, reload, showMore, remember: () => void (left = listing) };
+  return { listing, trouble, reload, showMore };
 }
 
 export const isImportant = (card: IncidentCardOut): boolean => !!card.importance?.is_important;

@@ -6,7 +6,8 @@ import { DraftForm } from "./DraftForm";
 import { KINDS, Kind, isParcelArea } from "./kinds";
 import { DrawParcelArea, ParcelModel } from "./ParcelArea";
 import { TeachStateLink } from "../states/CameraStates";
-import { Menu } from "../ui/Menu";
+import { closeDialog, openDialog } from "../ui/Dialog";
+import { Menu, MenuItem } from "../ui/Menu";
 import { RuleRow } from "./RuleRow";
 import { Rules } from "./useRules";
 import { operates, useShared } from "../session";
@@ -49,11 +50,27 @@ export function RulesEditor(given: Rules & { camera: string }) {
   );
 }
 
-export function AddRuleMenu({ rules, draw, camera, showLabel }: Rules & { camera: string; showLabel: boolean }) {
+export const AddRuleMenu = (given: Rules & { camera: string }) => (
+  <Menu icon={PencilRuler} label={t("Add a rule")} showLabel>
+    <RuleKinds {...given} />
+  </Menu>
+);
+
+/** For a menu, which cannot hold another. */
+export function AddRuleItem(given: Rules & { camera: string }) {
+  const kinds = (
+    <div class="choice-list" onClick={({ target }) => (target as Element).closest("button") && closeDialog()}>
+      <RuleKinds {...given} />
+    </div>
+  );
+  return <MenuItem icon={PencilRuler} label={t("Add a rule")} onClick={() => openDialog(t("Add a rule"), kinds)} />;
+}
+
+function RuleKinds({ rules, draw, camera }: Rules & { camera: string }) {
   const has = (kind: Kind) => rules.some((rule) => rule.kind === kind);
   const kinds = (Object.keys(KINDS) as Kind[]).filter((kind) => kind !== "blur" || !has(kind));
   return (
-    <Menu icon={PencilRuler} label={t("Add a rule")} showLabel={showLabel}>
+    <>
       {kinds.map((kind) => {
         const { icon: Icon, name, needsZone } = KINDS[kind];
         const lacksZone = needsZone && !has("zone");
@@ -68,6 +85,6 @@ export function AddRuleMenu({ rules, draw, camera, showLabel }: Rules & { camera
       })}
       <DrawParcelArea draw={draw} />
       <TeachStateLink camera={camera} />
-    </Menu>
+    </>
   );
 }

@@ -3,14 +3,14 @@ import { Bookmark, Cctv, GalleryVerticalEnd, Search, Settings } from "lucide-pre
 import { Logo } from "../ui/Logo";
 import { UnseenBadge } from "../review/UnseenBadge";
 import { isOperator, useShared } from "../session";
+import { playerOrigin } from "../route";
 import { t } from "../i18n";
 
 /** Views that belong to another place than their address names. */
 const PLACE_OF: Record<string, string> = {
-  camera: "",
   charts: "review",
   day: "review",
-  states: "review",
+  states: "",
   follow: "search",
   health: "settings",
   system: "settings",
@@ -18,7 +18,9 @@ const PLACE_OF: Record<string, string> = {
 
 export function Navigation({ place }: { place: string }) {
   const { session } = useShared();
-  const here = PLACE_OF[place] ?? place;
+  // The player belongs to the view from which it was opened.
+  const view = place === "camera" ? (/^#\/(\w+)/.exec(playerOrigin())?.[1] ?? "") : place;
+  const here = PLACE_OF[view] ?? view;
   const maySave = isOperator(session) || !!session.operated.length;
   const places = [
     { id: "", title: t("Live"), Icon: Cctv },
@@ -43,7 +45,7 @@ export function Navigation({ place }: { place: string }) {
 
 export function ReviewTabs({ place }: { place: string }) {
   const { session } = useShared();
-  const tabs = { review: t("Incidents"), charts: t("Charts"), ...(session.all_cameras && { day: t("Day") }), states: t("States") };
+  const tabs = { review: t("Incidents"), charts: t("Charts"), ...(session.all_cameras && { day: t("Day") }) };
   if (!Object.hasOwn(tabs, place)) return null;
   return (
     <nav class="place-tabs" aria-label={t("Review")}>

@@ -1,6 +1,7 @@
 // A state box: its picture, its present state and a day of its history.
 import { GraduationCap } from "lucide-preact";
 import { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
 import { AlertMe } from "../alerts/openAlert";
 import { urlOf } from "../api";
 import { formatWhen } from "../format";
@@ -20,12 +21,13 @@ export function StateCard({ box, day, isOpen, pastRound, children }: Given) {
   const mayTeach = operates(useShared().session, camera);
   const again = Math.max(Date.parse(since ?? "") || 0, Date.now() - (Date.now() % PICTURE_MS));
   const picture = `${urlOf("get_snapshot", { id: camera, part: box.box.join(), width: 240 })}&again=${again}`;
+  const [failed, setFailed] = useState(""); // such as while its camera records nothing
   const alert = { cameras: [camera], state_box: name, states: states.slice(0, 1).map((each) => each.name) };
   return (
     <section class="card state-card" aria-label={`${name}, ${cameraName}`} data-testid="state-box">
       <div class="state-head">
         <a href={`#/camera/${camera}`} aria-label={t("Play {0}", cameraName)}>
-          <img src={picture} alt="" loading="lazy" />
+          {failed === picture ? <small class="no-picture">{t("No picture")}</small> : <img src={picture} alt="" loading="lazy" onError={() => setFailed(picture)} />}
         </a>
         <div>
           <h2>

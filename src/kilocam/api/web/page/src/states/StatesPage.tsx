@@ -37,11 +37,11 @@ function Boxes({ id, query }: { id: string; query: URLSearchParams }) {
     setChosen(next);
     setQuery({ day: next });
   };
-  if (!data) return <Trouble text={trouble} />;
+  if (!data) return trouble ? <Trouble text={trouble} /> : <p class="note">{t("Loading…")}</p>;
   const box = data.items.find((each) => each.id === id);
   return (
     <div class="column states-page">
-      <h1 class="visually-hidden">{t("States")}</h1>
+      <h1 class={box ? "visually-hidden" : undefined}>{t("States")}</h1>
       <Trouble text={trouble || (id && !box ? t("This state box was not found. It may have been removed.") : "")} />
       {box ? (
         <>

@@ -1,7 +1,8 @@
 // A button that opens a list of further buttons, links and fields.
-import { ComponentChildren } from "preact";
+import { ComponentChildren, ComponentProps } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { EllipsisVertical, LucideIcon } from "lucide-preact";
+import { IconButton } from "./IconButton";
 
 const MARGIN_PX = 6;
 const STEPS: Record<string, number> = { ArrowDown: 1, ArrowUp: -1 };
@@ -16,6 +17,10 @@ function placeList(list: HTMLElement, button: HTMLElement): void {
   list.style.top = `${Math.max(MARGIN_PX, y)}px`;
   list.style.left = `${Math.max(MARGIN_PX, right - list.offsetWidth)}px`;
 }
+
+const isOnItem = ({ target }: Event): boolean => !!(target as Element).closest("a, button");
+
+export const MenuItem = (given: ComponentProps<typeof IconButton>) => <IconButton {...given} showLabel />;
 
 export function Menu({ label, icon: Icon = EllipsisVertical, showLabel, children }: Given) {
   const [isOpen, setOpen] = useState(false);
@@ -64,7 +69,8 @@ export function Menu({ label, icon: Icon = EllipsisVertical, showLabel, children
           ref={list}
           class="menu-list"
           popover="manual"
-          onClick={({ target }) => (target as Element).closest("a, button") && close()}
+          onClickCapture={(click) => isOnItem(click) && button.current!.focus()} // where an item's dialog returns
+          onClick={(click) => isOnItem(click) && close()}
         >
           {children}
         </div>
