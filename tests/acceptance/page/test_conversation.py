@@ -102,6 +102,7 @@ def test_conversation_shows_chart_and_pictures_and_is_kept(
         "href", source.get_attribute("href")
     )
     button(phone, "4 more").tap()
+    expect(pictures).to_have_count(6)
     choose(pictures.last, "Play here")
     phone.wait_for_function(SHOWS, arg=phone.get_by_test_id("clip").element_handle())
     phone.keyboard.press("Escape")

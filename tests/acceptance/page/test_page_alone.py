@@ -339,7 +339,16 @@ def test_enter_keeps_the_results_of_the_search_below_the_answer(opened: Open) ->
         "plan": {"intent": "find"},
         "answered_by": "built-in",
     }
-    page = opened("UTC", "UTC", "#/search", search=search, **cited)
+
+    def search_incidents(request: Request) -> dict[str, Any]:
+        """The cited event is the best of an incident that has another one."""
+        found = search(request)
+        if found["more"]:
+            found["items"].append(found["items"][1] | {"event_id": "4", "title": "person 4"})
+            found["incidents"][0]["event_ids"].append("4")
+        return found
+
+    page = opened("UTC", "UTC", "#/search", search=search_incidents, **cited)
     body = f"event: answer\ndata: {json.dumps(reply)}\n\n"
     page.route("**/v1/ask", lambda route: route.fulfill(body=body))
     page.get_by_role("searchbox").fill("person")
@@ -347,7 +356,7 @@ def test_enter_keeps_the_results_of_the_search_below_the_answer(opened: Open) ->
     expect(page.get_by_role("heading", name="More results")).to_be_visible()
     page.get_by_role("button", name="Show more").click()
     titles = page.get_by_test_id("event").locator("b")
-    expect(titles).to_have_text(["Person", "person 2", "person 3"])
+    expect(titles).to_have_text(["Person", "person 4", "person 2", "person 3"])
 
 
 def test_late_alert_is_marked_as_not_checked(opened: Open) -> None:
