@@ -96,7 +96,7 @@ def _sign_in(it: RunningKilocam, user: Person) -> None:
 
 def _draw(user: Person, bay: Bay) -> None:
     page, (x, y, w, h) = user.page, bay.box
-    page.get_by_test_id("review").click()
+    user.click("Live")
     user.click("States")
     user.check("empty")
     user.click("Teach a state")

@@ -126,7 +126,7 @@ def test_spanish_sentence_becomes_an_alert(join, system: RunningSystem) -> None:
     expect(page.get_by_role("dialog")).to_be_hidden()
     page.goto(f"{system.url}/#/notifications")
     alert = page.get_by_test_id("notification-rule").filter(has_text="Noche")
-    expect(alert).to_contain_text("Perros en cam-0, 22:00")
+    expect(alert).to_contain_text("Perros en cam-0, 10:00 p.m.")  # as Mexico writes it
 
 
 def test_model_is_added_and_checks_pictures(page: Page, system: RunningSystem) -> None:
