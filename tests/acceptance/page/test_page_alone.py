@@ -8,6 +8,7 @@ from urllib.parse import unquote
 
 import pytest
 from playwright.sync_api import Browser, Page, Request, Route, expect
+from tests.acceptance.page.screen import CUT_NAMES, assert_pictures_come_first, choose
 
 from kilocam.api.web import page_directory
 
@@ -15,6 +16,10 @@ SIMILAR = "#/search?like=0"
 SITE = "http://kilocam.test"
 """Never asked: each request is answered by the browser's driver."""
 Open = Callable[..., Page]
+SET_LAST_VISIT = """at => {
+    const key = Object.keys(localStorage).find(each => each.startsWith("visit"));
+    localStorage[key] = `${Date.now()} ${Date.parse(at) || 0}`;
+}"""
 
 
 def event(number: int, start: str) -> dict[str, Any]:
@@ -357,6 +362,44 @@ def test_enter_keeps_the_results_of_the_search_below_the_answer(opened: Open) ->
     page.get_by_role("button", name="Show more").click()
     titles = page.get_by_test_id("event").locator("b")
     expect(titles).to_have_text(["Person", "person 4", "person 2", "person 3"])
+
+
+@pytest.mark.parametrize("looked", ["", "2026-12-18T23:50:00Z"])
+def test_phone_begins_with_the_mode_and_last_night(opened: Open, looked: str) -> None:
+    def incident(number: int, start: str, points: int, **fields: object) -> dict[str, Any]:
+        best = event(number, start) | {"class": "car", "still": True}
+        importance = {"is_important": points > 1, "points": points, "reasons": ["at night"]}
+        shown = {"cameras": ["gate"], "pictures": [best], "classes": [], "importance": importance}
+        return {"id": str(number), "start": start, "end": start, "zones": [], **shown, **fields}
+
+    items = [
+        incident(1, "2026-12-19T06:00:00Z", 0, zones=["rule-2lao6ovnba74a"]),
+        incident(2, "2026-12-18T22:30:00Z", 2, subjects=["person", "dog"]),
+        incident(3, "2026-12-18T03:00:00Z", 5, subjects=["cat"]),  # the night before
+    ]
+    name, mode = "The gate between the car park and the yard", {"mode": "home", "items": []}
+    gate = {"items": [{"id": "gate", "name": name, "status": {"state": "recording"}}]}
+    answers = {
+        "incidents": {"items": items},
+        "notification-rules": mode,
+        "mode": lambda request: mode.update(request.post_data_json) or mode,
+    }
+    page = opened("UTC", "UTC", "#/day", cameras=gate, status=gate, **answers)
+    page.clock.set_fixed_time("2026-12-19T07:00:00Z")
+    page.set_viewport_size({"width": 390, "height": 844})
+    page.get_by_test_id("review").wait_for()
+    page.evaluate(SET_LAST_VISIT, looked)
+    page.goto(f"{SITE}/#/")
+    cards = page.get_by_test_id("incident")
+    expect(cards.locator("b")).to_have_text(["Person, Dog", "Car, standing still"])
+    assert_pictures_come_first(cards)
+    page.get_by_role("button", name="Away").click()
+    expect(page.get_by_role("button", name="Away", pressed=True)).to_be_visible()
+    choose(cards.last, "Details")
+    expect(page.get_by_test_id("card-details")).to_have_text(re.compile("^Zone"))
+    page.goto(f"{SITE}/#/camera/gate")
+    expect(page.get_by_role("heading", level=1)).to_have_text(name)
+    assert page.evaluate(CUT_NAMES) == []
 
 
 def test_late_alert_is_marked_as_not_checked(opened: Open) -> None:

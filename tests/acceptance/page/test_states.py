@@ -11,6 +11,7 @@ CAMERA = "cam-0"
 
 
 def test_box_is_drawn_by_keyboard_from_its_camera_and_asks_for_the_model(phone, system):
+    phone.route("**/snapshot.jpg?*width=240*", lambda route: route.fulfill(status=404))
     open_camera(phone, system, CAMERA)
     open_tool(phone, "Add a rule")
     phone.get_by_role("link", name="State, such as").click()
@@ -25,7 +26,7 @@ def test_box_is_drawn_by_keyboard_from_its_camera_and_asks_for_the_model(phone, 
     states.fill("open / half open; closed,")
     states.press("Enter")
     card = phone.get_by_test_id("state-box")
-    for text in ("<b>gate</b>", "half open", "Not known"):
+    for text in ("<b>gate</b>", "half open", "Not known", "No picture"):
         expect(card).to_contain_text(text)
     expect(phone.get_by_test_id("missing-model")).to_contain_text("siglip2-base")
     assert phone.evaluate(WIDER) == find_serious_faults(phone) == []
@@ -33,6 +34,8 @@ def test_box_is_drawn_by_keyboard_from_its_camera_and_asks_for_the_model(phone, 
         phone.get_by_role("button", name=name, exact=True).click()
     expect(phone.get_by_role("link", name="Teach a state")).to_be_visible()
     expect(card).to_have_count(0)
+    phone.get_by_role("link", name="Live").click()
+    expect(phone.get_by_role("link", name="States")).to_have_attribute("href", "#/states")
 
 
 @pytest.mark.full

@@ -120,7 +120,7 @@ function CitedFootage({ answer: { reply, cards }, showCard, sections, isPreview,
       {sections.map(({ kind, text, event_ids: ids, lines = [] }, at) => (
         <section key={kind} data-testid="summary-section" data-kind={kind}>
           {text && <p lang={reply!.language}>{text}</p>}
-          <IncidentLines {...{ lines }} opensFirst={opensFirst && !at} />
+          <IncidentLines {...{ lines }} lang={reply!.language} opensFirst={opensFirst && !at} />
           {!lines.length && wall([...new Set(ids)].flatMap((id) => cards.filter((card) => card.id === id)))}
         </section>
       ))}

@@ -75,7 +75,7 @@ export function CardLine({ event, incident, title, remark, folded }: CardProps &
   const isSilent = event.class === "speech" && !event.text?.length;
   const notes = [remark, event.near_match && t("Near match"), isSilent && t("No transcript. Play it to listen.")];
   return (
-    <div class={title.length > MAX_SHORT_TITLE || event.plate ? "card-line long" : "card-line"}>
+    <div class={title.length > MAX_SHORT_TITLE || event.plate || incident?.unusual ? "card-line long" : "card-line"}>
       <b>{title}</b>
       {!incident && colours.map((color) => <i key={color} role="img" title={COLOURS[color] ?? color} style={{ color }} />)}
       <PlateLabel {...event} />

@@ -3,11 +3,11 @@ import { EventCard } from "../events/EventCard";
 import { IncidentLineOut } from "../operations";
 import { useOpenedIncident } from "./Reading";
 
-export function IncidentLines({ lines, opensFirst }: { lines: IncidentLineOut[]; opensFirst?: boolean }) {
+export function IncidentLines({ lines, lang, opensFirst }: { lines: IncidentLineOut[]; lang?: string; opensFirst?: boolean }) {
   const opened = useOpenedIncident(opensFirst && !lines[0]?.description ? (lines[0]?.event.id ?? "") : "");
   if (!lines.length) return null;
   return (
-    <div class="event-cards incidents">
+    <div class="event-cards incidents" lang={lang}>
       {lines.map(({ event, description, ...told }, at) => (
         <EventCard
           key={event.id}

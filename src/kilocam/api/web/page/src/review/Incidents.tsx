@@ -29,7 +29,7 @@ export function Incidents({ cards, scope, mark }: Given) {
             onOpen={() => seen || mark(card, true)}
             seen={seen}
             markSeen={(isSeen) => mark(card, isSeen)}
-            details={countEvents(card) > 1 && <IncidentEvents incident={card.id} {...{ scope, seen }} />}
+            details={countEvents(card) > 1 && <IncidentEvents {...{ card, scope, seen }} />}
             testId="incident"
           />
         );
@@ -38,10 +38,10 @@ export function Incidents({ cards, scope, mark }: Given) {
   );
 }
 
-function IncidentEvents({ incident, scope, seen }: { incident: string; scope: Scope; seen: boolean }) {
+function IncidentEvents({ card, scope, seen }: { card: IncidentCardOut; scope: Scope; seen: boolean }) {
   const [earlier, setEarlier] = useState<{ items: EventOut[]; next_cursor?: string | null }>({ items: [] });
   const { data, trouble } = useLoad(async () => {
-    const page = await api("list_incident_events", { ...scope, incident, seen, cursor: earlier.next_cursor });
+    const page = await api("list_incident_events", { ...scope, incident: card.id, seen, cursor: earlier.next_cursor });
     return { ...page, items: [...earlier.items, ...page.items] };
   }, [earlier]);
   return (
@@ -49,7 +49,13 @@ function IncidentEvents({ incident, scope, seen }: { incident: string; scope: Sc
       <p class="dim">{t("One person or vehicle can make several events.")}</p>
       <div class="event-cards incident-events">
         {data?.items.map((event) => (
-          <EventCard key={event.id} event={event} when={formatClock(Date.parse(event.start))} testId="incident-event" />
+          <EventCard
+            key={event.id}
+            event={event}
+            when={formatClock(Date.parse(event.start))}
+            place={card.cameras.length > 1 ? undefined : ""}
+            testId="incident-event"
+          />
         ))}
       </div>
       {trouble ? <p class="trouble">{trouble}</p> : !data && <p>{t("Loading…")}</p>}

@@ -26,7 +26,8 @@ export function StateCard({ box, day, isOpen, pastRound, children }: Given) {
   return (
     <section class="card state-card" aria-label={`${name}, ${cameraName}`} data-testid="state-box">
       <div class="state-head">
-        <a href={`#/camera/${camera}`} aria-label={t("Play {0}", cameraName)}>
+        <a href={`#/camera/${camera}`}>
+          <span class="visually-hidden">{t("Play {0}", cameraName)}</span>
           {failed === picture ? <small class="no-picture">{t("No picture")}</small> : <img src={picture} alt="" loading="lazy" onError={() => setFailed(picture)} />}
         </a>
         <div>
