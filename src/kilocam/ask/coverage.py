@@ -15,7 +15,7 @@ from kilocam.ask.coverage_text import (
     MIN_GAP_US,
     join_gaps,
 )
-from kilocam.ask.reads.types import AnalysisCoverage
+from kilocam.ask.reads.types import SWITCHED_OFF, AnalysisCoverage
 from kilocam.ask.text_format import (
     format_clock,
     format_range,
@@ -45,7 +45,7 @@ NORMAL_LAG_US = 15_000_000
 _NORMAL_LOOK_LAG_US = NORMAL_LAG_US + 12_000_000
 """A quiet camera with reliable packets is checked so much less often. Its windows between two
 checks are stored as quiet, so an analysis that has stopped shows sooner, by missing windows."""
-_MAX_UNSEEN_US = 10_000_000
+MAX_UNSEEN_US = 10_000_000
 """A shorter time without stored windows is normal."""
 LIVE_LAG_US = 60_000_000
 """Live sound is analysed within this time; older sound is analysed when there is capacity."""
@@ -164,7 +164,7 @@ async def _find_camera_coverage(
         reason = f": {error}" if current_language() == ENGLISH else ""
         return replace(coverage, problem=problem + reason)
     gaps = [
-        CoverageGap(start_us=gap.start_us, end_us=gap.end_us, cause=str(gap.cause))
+        CoverageGap(start_us=gap.start_us, end_us=gap.end_us, cause=_name_cause(gap))
         for gap in footage.gaps
         if gap.end_us - gap.start_us >= MIN_GAP_US or gap.cause is GapCause.ERASED
     ]
@@ -183,6 +183,10 @@ async def _find_camera_coverage(
         gaps=_split_gap_before_camera(gaps, added_us),
         problem="; ".join(filter(None, problems)),
     )
+
+
+def _name_cause(gap: Gap) -> str:
+    return SWITCHED_OFF if gap.detail == SWITCHED_OFF else str(gap.cause)
 
 
 def _describe_away(away: Sequence[Gap]) -> str:
@@ -310,11 +314,11 @@ def _unanalysed_spans(missing: Sequence[Span], coverage: CameraCoverage) -> list
         if end_us <= start_us:
             continue
         recorded_us = measure_recorded_us(start_us, end_us, coverage.gaps)
-        if runs and start_us - runs[-1][0].end_us < _MAX_UNSEEN_US:
+        if runs and start_us - runs[-1][0].end_us < MAX_UNSEEN_US:
             before, before_us = runs.pop()
             start_us, recorded_us = before.start_us, before_us + recorded_us
         runs.append((Span(start_us=start_us, end_us=end_us), recorded_us))
-    return [span for span, recorded_us in runs if recorded_us > _MAX_UNSEEN_US]
+    return [span for span, recorded_us in runs if recorded_us > MAX_UNSEEN_US]
 
 
 def measure_recorded_us(from_us: int, to_us: int, gaps: Iterable[CoverageGap | Gap]) -> int:

@@ -1,6 +1,7 @@
 """Words the coverage of an answer: what was checked, and what is missing."""
 
-from collections.abc import Mapping, Sequence
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from kilocam.ask.headline import Doubt, mark_doubt, split_sentences
@@ -14,7 +15,7 @@ from kilocam.ask.text_format import (
     join_words,
 )
 from kilocam.ask.types import CameraCoverage, CoverageGap
-from kilocam.core import GapCause
+from kilocam.core import MINUTE_US, GapCause
 from kilocam.core.languages import capitalise, translate, translate_count, translate_term
 
 MIN_GAP_US = 500_000
@@ -28,6 +29,10 @@ _CAMERAS = "\ue000"
 _MAX_NAMED = 3
 _MAX_SENTENCES = 2
 """More sentences about gaps would bury the answer, so one replaces them."""
+_WINDOW_US = 2_000_000
+"""The length of a window, at most."""
+_NOTABLE_US = MINUTE_US
+"""The weight of what has no length, such as the start of a recording: longer holes come before."""
 _CAUSES_BEFORE_START = frozenset({"unknown", "not added yet"})
 """Causes of a gap before the first footage of a camera."""
 
@@ -97,17 +102,12 @@ def _unseen_share(each: CameraCoverage) -> float:
 def describe_missing(found: Sequence[CameraCoverage], cameras: int) -> str:
     """Say briefly what is missing behind an answer; `describe_coverage` has the details."""
     text = list_missing(found, cameras)
-    if split_sentences(text)[_MAX_SENTENCES:]:
-        # An erasure or a switched-off class may have taken just what was asked for.
-        worst = max(found, key=lambda each: (_erased_us(each), bool(each.problem)))
-        problem = translate(
-            "{cameras}: {problem}", cameras=format_camera(worst.camera), problem=worst.problem
-        )
+    if (sentences := split_sentences(text))[_MAX_SENTENCES:]:
         names = [format_camera(each.camera) for each in found if not _is_complete(each)]
         many = translate("{count} cameras", count=len(names))
         where = many if names[_MAX_NAMED:] else join_words(names)
         text = join_parts(
-            f"{capitalise(problem)}." if worst.problem else "",
+            sentences[0].strip(),
             translate("Footage or analysis is missing at {cameras}.", cameras=where)
             if len(found) == cameras
             else translate("Footage or analysis is missing, or was not checked."),
@@ -116,7 +116,7 @@ def describe_missing(found: Sequence[CameraCoverage], cameras: int) -> str:
 
 
 def list_missing(found: Sequence[CameraCoverage], cameras: int) -> str:
-    """Describe in sentences what is missing; empty if nothing is."""
+    """Describe in sentences what is missing, the largest hole first; empty if nothing is."""
     if not cameras:
         return translate("No camera was recording then.")
     if is_unrecorded(found, cameras):
@@ -127,12 +127,14 @@ def list_missing(found: Sequence[CameraCoverage], cameras: int) -> str:
     starts = {_describe_start(each) for each in found}
     began_together = len(starts) == 1 and len(found) == cameras > 1
     cameras_by_text: dict[str, list[str]] = {}
-    for each in sorted(found, key=lambda each: -_erased_us(each)):
-        for text in _missing_parts(each, began_together=began_together):
+    weights = Counter[str]()
+    for each in found:
+        for weight_us, text in _missing_parts(each, began_together=began_together):
             cameras_by_text.setdefault(text, []).append(format_camera(each.camera))
+            weights[text] = max(weights[text], weight_us)
     parts = [
-        text.replace(_CAMERAS, _name_cameras(affected, cameras))
-        for text, affected in cameras_by_text.items()
+        text.replace(_CAMERAS, _name_cameras(cameras_by_text[text], cameras))
+        for text, _ in weights.most_common()
     ]
     if (rest := cameras - len(found)) > 0:
         parts.append(
@@ -170,43 +172,55 @@ def _describe_start(each: CameraCoverage) -> str:
     return format_day_and_time(gap.end_us) if is_start else ""
 
 
-def _missing_parts(each: CameraCoverage, *, began_together: bool) -> list[str]:
-    """Describe what is missing for one camera, one text for each sentence."""
+def _missing_parts(each: CameraCoverage, *, began_together: bool) -> Iterator[tuple[int, str]]:
+    """Describe what is missing for one camera: a sentence for each hole, after its length."""
+    whole_us = each.end_us - each.start_us
     if _has_no_footage(each):
-        return [translate("nothing was recorded at {cameras}", cameras=_CAMERAS)]
-    parts = []
+        yield whole_us, translate("nothing was recorded at {cameras}", cameras=_CAMERAS)
+        return
+    if each.problem:
+        # An erasure is the first doubt: it may have taken just what was asked for.
+        erased_us = _erased_us(each) and whole_us + _erased_us(each)
+        text = translate("{cameras}: {problem}", cameras=_CAMERAS, problem=each.problem)
+        yield max(erased_us, each.unanalysed_us, _NOTABLE_US), text
     gaps = join_gaps(each.gaps)
     if start := _describe_start(each):
-        parts.append(
+        text = (
             translate("recording began {when}", when=start)
             if began_together
             else translate("recording at {cameras} began {when}", cameras=_CAMERAS, when=start)
         )
+        yield _NOTABLE_US, text
         gaps = gaps[1:]
     if gaps := [gap for gap in gaps if gap.cause != GapCause.ERASED]:  # `problem` names those
-        parts.append(
-            translate(
-                "nothing was recorded at {cameras} from {ranges}",
-                cameras=_CAMERAS,
-                ranges=_describe_gaps(gaps),
-            )
+        text = translate(
+            "nothing was recorded at {cameras} from {ranges}",
+            cameras=_CAMERAS,
+            ranges=_describe_gaps(gaps),
         )
-    if each.problem:
-        problem = translate("{cameras}: {problem}", cameras=_CAMERAS, problem=each.problem)
-        # An erasure is the first doubt: it may have taken just what was asked for.
-        parts.insert(0 if _erased_us(each) else len(parts), problem)
-    if unanalysed_count := sum(_unanalysed(each).values()):
-        parts.append(
-            translate_count(
-                unanalysed_count,
-                "{count} short piece of footage of {cameras} not analysed",
-                "{count} short pieces of footage of {cameras} not analysed",
-                cameras=_CAMERAS,
-            )
-        )
+        yield sum(map(_length_us, gaps)), text
+    recorded_us = whole_us - sum(map(_length_us, each.gaps))
+    if count := sum(_unanalysed(each).values()):
+        # The counts are those of whole hours, so they give only an upper limit.
+        skipped_us = min(recorded_us, (count - each.skipped.get("camera", 0)) * _WINDOW_US)
+        yield skipped_us, _describe_skipped(count, -(-skipped_us // MINUTE_US))
     elif each.recorded is not None and not _was_analysed(each):
-        parts.append(translate("the footage of {cameras} was not analysed", cameras=_CAMERAS))
-    return parts
+        yield recorded_us, translate("the footage of {cameras} was not analysed", cameras=_CAMERAS)
+
+
+def _describe_skipped(count: int, minutes: int) -> str:
+    if minutes > 1:
+        return translate(
+            "up to {minutes} minutes of the footage of {cameras} were not analysed",
+            minutes=minutes,
+            cameras=_CAMERAS,
+        )
+    return translate_count(
+        count,
+        "{count} short piece of footage of {cameras} not analysed",
+        "{count} short pieces of footage of {cameras} not analysed",
+        cameras=_CAMERAS,
+    )
 
 
 def describe_coverage(

@@ -5,7 +5,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Literal
 
-from kilocam.core import CameraKey, Clock, SystemClock, check_id, skip_partial_outage
+from kilocam.core import CameraKey, Clock, Span, SystemClock, check_id, skip_partial_outage
 from kilocam.core.database import (
     HOME,
     SYSTEM,
@@ -253,6 +253,14 @@ class Fleet:
         """
         async with tenant_transaction(self._database, tenant) as transaction:
             return camera_from_row(await self._row(transaction, tenant, camera))
+
+    async def switched_off_times(self, key: CameraKey, from_us: int, to_us: int) -> list[Span]:
+        """When a camera with an address was switched off, within a time."""
+        async with tenant_transaction(self._database, key.tenant) as transaction:
+            given = key.tenant, f"camera/{key.camera}", from_us, to_us
+            return [
+                Span(**row) for row in await transaction.fetch(_SQL["switched_off_times"], *given)
+            ]
 
     async def enabled_assignment(self, tenant: str, camera: str) -> Assignment | None:
         """One camera with its credentials; None if it is switched off. Raises `FleetNotFound`."""

@@ -210,6 +210,14 @@ delete from footage_order where tenant = $1 and ended < now() - interval '30 day
 select data from fleet_event
 where tenant = $1 and aggregate = $2 and version = $3 and kind <> 'camera_removed';
 
+-- name: switched_off_times
+-- When a camera was switched off, within $3 to $4.
+select greatest(at, $3) as start_us, least(until, $4) as end_us from (
+  select at, lead(at) over (order by version) as until, data->'enabled' = 'false' and data->>'url' <> '' as is_off
+  from fleet_event where tenant = $1 and aggregate = $2
+) versions
+where is_off and at < $4 and coalesce(until > $3, true) order by 1;
+
 -- name: documents
 -- All documents of a kind, or those with the given ids.
 select data from document

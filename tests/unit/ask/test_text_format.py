@@ -1,5 +1,6 @@
 """Formatting of times, ranges and missing footage in answers."""
 
+from dataclasses import replace
 from zoneinfo import ZoneInfo
 
 from kilocam.ask.coverage_text import describe_missing
@@ -12,7 +13,7 @@ from kilocam.ask.text_format import (
     use_timezone,
 )
 from kilocam.ask.types import CameraCoverage, CoverageGap
-from kilocam.core import parse_time
+from kilocam.core import MINUTE_US, parse_time
 
 NIGHT = parse_time("2026-11-28T22:59:50.5Z")
 
@@ -77,8 +78,26 @@ def test_cameras_with_the_same_gap_share_a_sentence() -> None:
 
     found = [dark("gate", "10:00:01"), dark("dock", "10:00:02"), dark("yard", "10:03:00")]
     more = [*found, dark("till", "10:09:00")]
-    assert describe_missing(more, 4) == "Footage or analysis is missing at 4 cameras."
+    assert describe_missing(more, 4).endswith("10:00. Footage or analysis is missing at 4 cameras.")
     assert describe_missing(found, 3) == (
         "Recording at gate and dock began 2026-11-28 at 10:00. "
         "Recording at yard began 2026-11-28 at 10:03."
     )
+
+
+def test_largest_hole_comes_first() -> None:
+    def gap(first: int, last: int, cause: str) -> CoverageGap:
+        return CoverageGap(start_us=first * MINUTE_US, end_us=last * MINUTE_US, cause=cause)
+
+    late = CameraCoverage(
+        camera="door", start_us=0, end_us=660 * MINUTE_US, recorded=0.1, looked=9,
+        gaps=(gap(0, 600, "unknown"),), skipped={"overload": 420, "quiet": 5},
+    )  # fmt: skip
+    for changes, start in (
+        ({}, "Up to 14 minutes of the footage of door were not analysed."),
+        ({"skipped": {"overload": 3}}, "Recording at door began"),
+        ({"skipped": {"camera": 420}}, "Recording at door began"),
+        ({"gaps": (*late.gaps, gap(610, 612, "refused"))}, "Up to 14 minutes"),
+        ({"gaps": (*late.gaps, gap(610, 630, "refused"))}, "Nothing was recorded at door"),
+    ):
+        assert describe_missing([replace(late, **changes)], 1).startswith(start)

@@ -15,6 +15,7 @@ from kilocam.alerts.types import Alert
 from kilocam.alerts.visibility import visible_alerts
 from kilocam.ask.reads.types import (
     PAGE_SIZE,
+    SWITCHED_OFF,
     AnalysisCoverage,
     CameraRule,
     CameraState,
@@ -225,6 +226,9 @@ class LocalReads:
         found = await self.sources.playback.footage(key, from_us, to_us)
         # Expired footage was analysed, and had no events.
         gaps = tuple(gap for gap in found.gaps if gap.cause is not GapCause.EXPIRED)
+        if any(gap.cause is GapCause.UNKNOWN for gap in gaps):
+            off = await self.sources.fleet.switched_off_times(key, from_us, to_us)
+            gaps = tuple(_explain_gap(gap, off) for gap in gaps)
         return RecordedFootage(share=round(found.coverage, 6), gaps=gaps, away=found.away)
 
     async def oldest_footage(self, added_us: Mapping[str, int]) -> dict[str, int]:
@@ -326,6 +330,13 @@ class LocalReads:
         """A model's answer about the newest picture, None if it is unsure, and the time."""
         caller = self.caller.for_camera(camera)
         return await self.sources.pictures.look_now(caller, camera, question, limit_s)
+
+
+def _explain_gap(gap: Gap, off: Sequence[Span]) -> Gap:
+    """A recorder stores no gap for a camera that is switched off: it no longer has that camera."""
+    off_us = sum(max(0, min(e.end_us, gap.end_us) - max(e.start_us, gap.start_us)) for e in off)
+    is_off = gap.cause is GapCause.UNKNOWN and 2 * off_us > gap.end_us - gap.start_us
+    return replace(gap, detail=SWITCHED_OFF) if is_off else gap
 
 
 async def read_analysis(

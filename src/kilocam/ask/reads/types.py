@@ -17,6 +17,8 @@ from kilocam.events.types import (
 from kilocam.fleet.names.known_names import KnownNames
 
 PAGE_SIZE = 500
+SWITCHED_OFF = "switched off"
+"""The `detail` of a gap in which the camera was switched off; the released causes cannot grow."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
