@@ -119,11 +119,11 @@ class Inbox:
         return bool(await self._run("is_health_check_leased", tenant))
 
     async def newest(
-        self, tenant: str, user: Principal, before: int | None, limit: int
+        self, tenant: str, user: Principal, before: int | None, limit: int, about: str | None = None
     ) -> list[Notification]:
         """The notifications of a user, of the cameras that the user still may see."""
         cameras = None if user.cameras is None else list(user.cameras)
-        rows = await self._run("newest", tenant, user.subject, cameras, before, limit)
+        rows = await self._run("newest", tenant, user.subject, cameras, before, limit, about)
         return [Notification(**row) for row in rows]
 
     async def last_fired(self, tenant: str, rules: Sequence[str]) -> dict[str, int]:

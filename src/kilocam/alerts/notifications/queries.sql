@@ -57,6 +57,7 @@ update notification set due = null where tenant = $1 and rule = $2 and due is no
 
 -- name: newest
 -- The newest notifications of a user before an id, but none that is only about a dismissed event.
+-- $6 chooses those about `visitors` or about the `system`. There, a problem's end only shows until seen.
 select id, rule, kind, n.camera, coalesce(c.label, n.label) as label, n.event,
   n.at as at_us, count, acknowledged, attempts, reached, problem, not_checked, region, detail,
   coalesce(nullif(rule_name, ''), (select d.data->>'name' from document d
@@ -66,6 +67,8 @@ from notification n
   left join correction c on c.tenant = $1 and c.camera = n.camera and c.event::text = n.event
 where n.tenant = $1 and owner = $2 and ($3::text[] is null or n.camera = any($3 || ''::text))
   and ($4::bigint is null or id < $4) and (c.event is null or c.label is not null or count > 1)
+  and ($6::text is null or (kind in ('event', 'search')) = ($6 = 'visitors')
+    and not (kind like '%\_over' and acknowledged))
 order by id desc limit $5;
 
 -- name: last_fired

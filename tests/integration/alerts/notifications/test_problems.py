@@ -40,6 +40,8 @@ STORE = HealthFinding(
     kind="not_copied", area="disks", subject="north", audience=Audience.OWNING_OPERATORS
 )
 OFFLINE = HealthFinding(kind="offline", area="cameras", camera="gate", cause="unauthorized")
+LASTING = 130
+"""Seconds after which an alert for all problems has sent its message."""
 
 
 class Servers:
@@ -85,11 +87,11 @@ async def told(client, *fields):
 
 async def test_problem_notifies_at_its_start_and_end_whatever_the_servers_do(api, watch):
     ann = await api.user("Ann", role="admin")
-    await watch.run(20, STORE)
+    await watch.run(110, STORE)
     await watch.run(20)
     assert await told(ann) == []
     watch.restart(count=3)
-    await watch.run(40, STORE)
+    await watch.run(LASTING, STORE)
     watch.restart()
     await watch.run(60, HealthFinding(kind=UNCHECKED, area="disks"))
     await watch.run(40, STORE)
@@ -103,6 +105,29 @@ async def test_problem_notifies_at_its_start_and_end_whatever_the_servers_do(api
         ("not_copied", "north", False, 1),
         ("not_copied", "north", True, 1),
     ]
+
+
+async def test_end_of_its_last_problem_closes_a_message(api, watch):
+    async def listed(about):
+        items = ok(await ann.get("/v1/notifications", params={"about": about}))["items"]
+        return [(e["kind"], e["count"], bool(e["ended"]), e["acknowledged"]) for e in items]
+
+    ann, yard = await api.user("Ann", role="admin"), replace(OFFLINE, camera="yard")
+    await watch.run(LASTING, OFFLINE, yard)
+    await watch.run(40, yard)
+    assert await listed("system") == [("offline", 2, False, False)]
+    await watch.run(40)
+    assert await listed("system") == [("offline", 2, True, True)]
+    assert await listed("visitors") == []
+    assert await told(ann, "kind", "acknowledged") == [("offline", True), ("offline_over", True)]
+
+
+async def test_short_problem_is_told_only_if_it_is_urgent_or_chosen(api, watch):
+    ann = await api.user("Ann", role="viewer")
+    ok(await put_rule(ann, "all", trigger="health"))
+    ok(await put_rule(ann, "chosen", trigger="health", problems=["offline"]))
+    await watch.run(40, OFFLINE, HealthFinding(kind="not_stored", camera="yard"))
+    assert sorted(await told(ann, "rule_name", "kind")) == [("all", "disk"), ("chosen", "offline")]
 
 
 async def test_released_faults_keep_their_patience_and_notify_again_when_they_return(api, watch):
@@ -132,8 +157,8 @@ async def test_released_faults_keep_their_patience_and_notify_again_when_they_re
 
 async def test_problem_that_keeps_returning_must_stay_away_for_longer(api, watch):
     ann = await api.user("Ann", role="admin")
-    for _ in range(6):
-        await watch.run(40, OFFLINE)
+    for _ in range(4):
+        await watch.run(LASTING, OFFLINE)
         await watch.run(50)
     assert await told(ann) == ["offline", "offline_over", "offline"]
     await watch.run(90)
@@ -149,8 +174,8 @@ async def test_problem_that_keeps_returning_must_stay_away_for_longer(api, watch
 )
 async def test_problem_behind_another_is_not_over(api, watch, first, then):
     ann = await api.user("Ann", role="admin")
-    await watch.run(40, first)
-    await watch.run(60, then)
+    await watch.run(LASTING, first)
+    await watch.run(LASTING, then)
     assert await told(ann, "problem_kind", "is_over") == [(first.kind, False), (then.kind, False)]
 
 
@@ -158,7 +183,7 @@ async def test_many_of_a_kind_are_one_message_also_if_they_do_not_come_at_once(a
     ann = await api.user("Ann", role="viewer")
     ok(await put_rule(ann, "each", trigger="health", per_camera=True, quiet_s=0))
     many = [replace(OFFLINE, camera=f"c{number}") for number in range(12)]
-    for seconds, found in ((10, many[:7]), (40, many), (10, many[:3]), (40, [])):
+    for seconds, found in ((10, many[:7]), (LASTING, many), (10, many[:3]), (40, [])):
         await watch.run(seconds, *found)
     assert await told(ann, "kind", "count") == [("offline", 12), ("offline_over", 12)]
 
@@ -176,7 +201,7 @@ async def test_rules_choose_kinds_and_cameras(api, watch):
     for name, (rule, _) in rules.items():
         ok(await put_rule(ann, name, trigger="health", **rule))
     at_yard = [HealthFinding(kind=each, camera="yard") for each in ("not_stored", "not_analysed")]
-    await watch.run(40, OFFLINE, STORE, HealthFinding(kind="short_of_space"), *at_yard)
+    await watch.run(LASTING, OFFLINE, STORE, HealthFinding(kind="short_of_space"), *at_yard)
     expected = [(name, kind) for name, (_, kinds) in rules.items() for kind in kinds]
     assert sorted(await told(ann, "rule_name", "kind")) == sorted(expected)
     for rule in ({"trigger": "health", "problems": ["on_fire"]}, {"problems": ["offline"]}):
@@ -195,7 +220,7 @@ async def test_each_user_is_told_what_health_shows_that_user(api, watch):
     report(api, {YARD: DEAD}, warning="only 2 days fit", ready=False)
     watch.use_real_checks()
     for tenant in ("default", "other"):
-        await watch.run(50, tenant=tenant)
+        await watch.run(LASTING, tenant=tenant)
     found = {
         name: set(await told(each, "problem_kind", "camera", "label"))
         for name, each in users.items()
@@ -233,7 +258,7 @@ async def test_machine_that_is_away_notifies_once_and_no_other_tenant(api, watch
 
 async def test_user_who_has_lost_a_permission_is_not_told_the_end(api, watch):
     ann = await api.user("Ann", role="admin")
-    await watch.run(40, STORE, OFFLINE)
+    await watch.run(LASTING, STORE, OFFLINE)
     ok(await api.admin().patch(f"/v1/users/{user_id('Ann')}", json={"role": "viewer"}))
     await watch.run(40)
     assert await told(ann) == ["not_copied", "offline", "offline_over"]
@@ -259,7 +284,7 @@ async def test_outage_of_the_database_is_told_afterwards(api, watch, monkeypatch
     ok(await put_rule(ann, "health", trigger="health"))
     with monkeypatch.context() as patch:
         patch.setattr(StoredRules, "load", away)
-        for _ in range(5):
+        for _ in range(12):
             with pytest.raises(FleetUnavailable):
                 await watch.run(10)
             watch.clock.advance(10 * S)
@@ -272,8 +297,8 @@ async def test_messages_say_what_is_wrong_and_what_to_do(api, watch):
     with push_receiver() as server:
         hook = f"http://127.0.0.1:{server.server_port}/chat"
         ok(await put_rule(ann, "de", trigger="health", language="de", webhook=hook))
-        for found in ([OFFLINE], []):
-            await watch.run(40, *found)
+        for seconds, found in ((LASTING, [OFFLINE]), (40, [])):
+            await watch.run(seconds, *found)
             await inbox(api, ann)
     start, end = (json.loads(body) for _, body in server.received["/chat"])
     assert start["text"].startswith("Nicht erreichbar · gate")

@@ -9,6 +9,7 @@ from pydantic import BaseModel
 from kilocam.alerts.notifications.problems.findings import HealthFinding
 from kilocam.alerts.notifications.problems.names import notification_kind, problem_of
 from kilocam.alerts.notifications.rules import NotificationRule
+from kilocam.core import format_time
 from kilocam.core.database import Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.units import HOUR_US, SECOND_US
@@ -28,6 +29,8 @@ class NotifiedProblem(BaseModel):
     is_over: bool = False
     returns: int = 0
     """How often it has come back within an hour of its end."""
+    message: int = 0
+    """The id of the notification of its start; 0 if an earlier release has sent that."""
 
 
 class NotifiedProblems:
@@ -96,7 +99,7 @@ class NotifiedProblems:
         """Store the notifications for problems that have all begun, or have all ended."""
         for kind in dict.fromkeys(each.finding.kind for each in news.values()):
             alike = {key: each for key, each in news.items() if each.finding.kind == kind}
-            await self.remember(rule, alike)
+            self.by_rule[rule.id] |= alike
             oldest = next(iter(alike.values()))
             count = sum(each.kind == kind for each in soon) + sum(
                 (each.finding.kind, each.is_over) == (kind, oldest.is_over)
@@ -105,15 +108,23 @@ class NotifiedProblems:
             )
             if count > _MAX_SINGLE:
                 flood = rule.replace(per_camera=False, quiet_s=max(rule.quiet_s, _FLOOD_S))
-                await self._add(flood, oldest, len(alike))
+                await self._add(flood, [*alike.values()])
             else:
                 for each in alike.values():
-                    await self._add(rule, each, 1)
+                    await self._add(rule, [each])
+            await self.remember(rule, alike)
+            if oldest.is_over:
+                lasting = {e.message for e in self.by_rule[rule.id].values() if not e.is_over}
+                closed = [each.message for each in alike.values() if each.message not in lasting]
+                ended = format_time(oldest.at_us)
+                await self._transaction.execute(_SQL["close"], self._tenant, closed, ended)
 
-    async def _add(self, rule: NotificationRule, notified: NotifiedProblem, count: int) -> None:
+    async def _add(self, rule: NotificationRule, group: Sequence[NotifiedProblem]) -> None:
+        """An end is sent to the rule's receivers. In the inbox it only closes its start."""
+        notified = group[0]
         found, is_over, at_us = notified.finding, notified.is_over, notified.at_us
         event = "" if is_over else found.event
-        await self._transaction.execute(
+        message = await self._transaction.fetchval(
             _SQL["notify"],
             self._tenant,
             rule.id,
@@ -121,7 +132,7 @@ class NotifiedProblems:
             notification_kind(found.kind, is_over=not is_over),
             rule.per_camera,
             found.camera,
-            count,
+            len(group),
             at_us,
             at_us - rule.quiet_s * SECOND_US if rule.quiet_s else None,
             rule.owner,
@@ -129,7 +140,10 @@ class NotifiedProblems:
             found.kind if event else found.subject,
             event,
             {"cause": found.cause},
+            is_over and bool(notified.message),
         )
+        for each in () if is_over else group:
+            each.message = message or 0  # an erased moment gets none
         self.has_news = True
 
     async def remember(self, rule: NotificationRule, news: dict[str, NotifiedProblem]) -> None:

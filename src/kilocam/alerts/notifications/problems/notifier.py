@@ -18,6 +18,10 @@ from kilocam.fleet.accounts import UserDirectory
 
 _PATIENCE_US = OFFLINE_AFTER_US
 """Shorter problems, and shorter pauses of one, are not worth a message."""
+_GENERAL_PATIENCE_US = 2 * MINUTE_US
+"""For an alert that names no kind and no camera: a restart or an update heals within this time."""
+_URGENT = frozenset({"covered", "black", "frozen", "moved", "out_of_focus", "not_stored"})
+"""Somebody may be tampering with a camera, or footage is about to be lost."""
 _FAILURE_GONE_US = 150 * SECOND_US
 """A restarted process reports its failure again only after a minute of attempts."""
 _SPACE_GONE_US = 15 * MINUTE_US
@@ -96,7 +100,7 @@ class ProblemNotifier:
             self._on_news(tenant)
 
     async def add_faults(self, tenant: str, found: Sequence[Occurrence]) -> None:
-        """Tell of fault events at once: Health could miss a lens that is covered briefly."""
+        """Tell of urgent fault events at once: Health could miss a lens that is covered briefly."""
         faults = [
             HealthFinding(
                 kind=e.kind, area="cameras", camera=e.camera, event=e.event.id, since_us=e.at_us
@@ -116,6 +120,7 @@ class ProblemNotifier:
                         e
                         for e in faults
                         if self._is_active(tenant, rule, presence, e.since_us or 0)
+                        and _is_urgent(rule, e)
                     ]
                     await notified.begin(rule, self._wanted(rule, user, active))
         self._on_news(tenant)
@@ -132,7 +137,8 @@ class ProblemNotifier:
         lasting, soon = list[HealthFinding](), list[HealthFinding]()
         for each in self._wanted(rule, user, shown):
             if each.is_problem and not notified.is_open(rule, each):
-                has_lasted = now_us - max(each.since_us or 0, watched_us) >= _PATIENCE_US
+                patience_us = _PATIENCE_US if _is_urgent(rule, each) else _GENERAL_PATIENCE_US
+                has_lasted = now_us - max(each.since_us or 0, watched_us) >= patience_us
                 (lasting if has_lasted else soon).append(replace(each, since_us=now_us))
         await notified.begin(rule, lasting, soon)
 
@@ -178,6 +184,12 @@ class ProblemNotifier:
             if rule.covers(each.camera, self._users.groups(user.tenant, each.camera))
             or (not each.camera and each.kind in rule.problems)
         ]
+
+
+def _is_urgent(rule: NotificationRule, finding: HealthFinding) -> bool:
+    """Who has chosen kinds or cameras wants to hear of short problems too."""
+    is_chosen = rule.problems or rule.faults or rule.classes or rule.cameras or rule.groups
+    return bool(is_chosen) or finding.kind in _URGENT
 
 
 def _needed_pause_us(notified: NotifiedProblem) -> int:

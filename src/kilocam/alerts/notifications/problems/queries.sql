@@ -25,7 +25,7 @@ delete from notified where tenant = $1 and is_fault and (
 
 -- name: notify
 -- Count problems in a recent notification of their kind, or else add one. A notification of the
--- opposite kind ends a group, so that the last message of a problem is always true.
+-- opposite kind ends a group, so that the last message of a problem is always true. Returns its id.
 with joined as (
   update notification set count = count + $7, last = greatest(last, $8)
   where tenant = $1 and kind = $3 and id = (
@@ -34,7 +34,15 @@ with joined as (
       and last > $9 and at > $8::timestamptz - interval '15 minutes'
   )
   returning id
+), added as (
+  insert into notification (tenant, rule, kind, camera, count, at, last, owner, rule_name, label,
+    event, detail, acknowledged)
+  select $1, $2, $3, $6, $7, $8, $8, $10, $11, $12, $13, $14, $15 where not exists (select from joined)
+  returning id
 )
-insert into notification (tenant, rule, kind, camera, count, at, last, owner, rule_name, label,
-  event, detail)
-select $1, $2, $3, $6, $7, $8, $8, $10, $11, $12, $13, $14 where not exists (select from joined);
+select id from joined union all select id from added;
+
+-- name: close
+-- All problems of these notifications have ended at $3.
+update notification set acknowledged = true, detail = detail || jsonb_build_object('ended', $3::text)
+where tenant = $1 and id = any($2::bigint[]);

@@ -1,7 +1,7 @@
 """Endpoints of users on their notifications, their push devices and their reviewed events."""
 
 from collections.abc import Mapping
-from typing import Annotated
+from typing import Annotated, Literal
 from uuid import UUID
 
 from pydantic import Field
@@ -24,6 +24,10 @@ class ListNotifications(ApiModel):
 
     cursor: Annotated[str | None, Field(pattern="^[0-9]{1,18}$")] = None
     limit: Limit = 50
+    about: Annotated[
+        Literal["visitors", "system"] | None,
+        Field(description="`system` has the problems, each with `ended` in place of its end."),
+    ] = None
 
 
 class NotificationOut(ApiModel):
@@ -42,6 +46,10 @@ class NotificationOut(ApiModel):
     label: Annotated[str, Field(description="Class of the event, or subject of the problem.")]
     problem_kind: Annotated[str, Field(description="As in `get_health`; empty for an event.")]
     is_over: Annotated[bool, Field(description="It tells that the problem has ended.")]
+    ended: Annotated[
+        str | None,
+        Field(description="When its last problem ended, which acknowledges it."),
+    ]
     cause: Annotated[str, Field(description="As in `get_health`.")]
     event_id: str
     at: str
@@ -126,7 +134,9 @@ class InboxEndpoints(EndpointSet):
     async def list(self, caller: Caller, given: ListNotifications) -> NotificationList:
         """A page of notifications."""
         before = int(given.cursor) if given.cursor else None
-        found = await self._inbox.newest(caller.tenant, caller.principal, before, given.limit + 1)
+        found = await self._inbox.newest(
+            caller.tenant, caller.principal, before, given.limit + 1, given.about
+        )
         page = found[: given.limit]
         items = [
             NotificationOut(
@@ -141,6 +151,7 @@ class InboxEndpoints(EndpointSet):
                 acknowledged=each.acknowledged,
                 problem=each.problem,
                 not_checked=each.not_checked,
+                ended=each.detail.get("ended"),
                 cause=each.detail.get("cause", ""),
                 detail=each.detail if each.kind in ("event", "search") else {},
                 problem_kind=problem_of(each.kind)[0],
