@@ -112,7 +112,11 @@ class ClientOperations:
 
     @operation("GET", "/v1/notifications")
     def list_notifications(
-        self, *, cursor: str | None = ..., limit: int = ...
+        self,
+        *,
+        cursor: str | None = ...,
+        limit: int = ...,
+        about: Literal["visitors", "system"] | None = ...,
     ) -> schemas.NotificationList:
         """List your notifications."""
 
@@ -1625,6 +1629,10 @@ class ClientOperations:
     @operation("GET", "/v1/analysis")
     def show_analysis(self, *, camera: str = ..., from_: str | None = ...) -> schemas.AnalysisOut:
         """Show how much was analysed, skipped or missed."""
+
+    @operation("GET", "/v1/cameras/{id}/unanalysed")
+    def list_unanalysed(self, *, id: str, from_: str, to: str) -> schemas.UnanalysedOut:
+        """List the times of a camera that were not analysed, within up to 7 days."""
 
     @operation("GET", "/v1/api-servers")
     def list_api_servers(self) -> schemas.ApiServerList:

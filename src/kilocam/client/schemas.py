@@ -99,6 +99,7 @@ class NotificationOut(TypedDict):
     label: str
     problem_kind: str
     is_over: bool
+    ended: str | None
     cause: str
     event_id: str
     at: str
@@ -2071,6 +2072,18 @@ class AnalysisOut(TypedDict):
     skipped: dict[str, int]
     cascade: CascadeOut
     cameras: list[CameraAnalysis]
+
+
+class UnanalysedTimeOut(TypedDict):
+    start: str
+    end: str
+    cause: str
+    skipped_s: float | None
+
+
+class UnanalysedOut(TypedDict):
+    items: list[UnanalysedTimeOut]
+    usual_s: float
 
 
 class ApiServerOut(TypedDict):

@@ -62,7 +62,10 @@ def test_500_dead_cameras_do_not_hide_a_frozen_one(phone: Page, system: RunningS
     phone.goto(f"{system.url}/#/health")
     expect(phone.locator(".health-problem h2")).to_have_text(["Camera 500", "500 cameras"])
     expect(phone.get_by_test_id("last-wall-500")).to_be_in_viewport()
-    expect(phone.get_by_test_id("health-status")).to_have_text("501")
+    expect(phone.get_by_test_id("health-status")).to_have_accessible_name(
+        re.compile("501 problems")
+    )
+    expect(phone.get_by_test_id("health-status")).to_have_text("")
     expect(phone.get_by_test_id("problems-offline")).to_contain_text("Site 0 (30)")
     phone.get_by_role("button", name="Show the cameras").click()
     expect(phone.get_by_test_id("problem-offline")).to_have_count(20)

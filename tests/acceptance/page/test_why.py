@@ -4,9 +4,9 @@ import re
 from dataclasses import replace
 
 import pytest
-from playwright.sync_api import Page, expect
+from playwright.sync_api import Page, Route, expect
 from testlib.accessibility import find_serious_faults
-from tests.acceptance.page.screen import WIDER, eventually, open_tool
+from tests.acceptance.page.screen import WIDER, eventually, open_camera, open_tool
 from tests.acceptance.page.shared_system import RunningSystem
 from tests.acceptance.page.test_timeline import button, open_paused, point
 
@@ -18,7 +18,7 @@ from kilocam.analysis import (
     WindowResult,
     event_id,
 )
-from kilocam.core import Window
+from kilocam.core import Window, format_time, now_us, parse_time
 from kilocam.core.bus import StreamPosition
 from kilocam.events import WindowWriter
 from kilocam.events.kinds.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
@@ -172,3 +172,40 @@ def test_why_fits_a_phone(phone, system, start_us):
     expect(phone.get_by_test_id("why-box").first).to_be_in_viewport()
     wait_for_box_on_cow(phone, start_us)
     assert not phone.evaluate(WIDER)
+
+
+def test_timeline_shows_unanalysed_time_and_offers_to_analyse_it(page, system, start_us):
+    done = {"id": "1", "state": "succeeded", "result": {"analysed": 7, "events": 0}}
+    page.route("**/v1/analysis/skipped", lambda route: route.fulfill(json=done))
+    strip = open_paused(page, system, start_us + 30 * S)
+    expect(page.get_by_test_id("unanalysed")).to_contain_text("1 min 42 s not analysed")
+    hint = page.get_by_test_id("hint")
+    page.mouse.move(**point(strip, 19 / 120))
+    expect(hint).to_contain_text("Not analysed: the machine was too busy")
+    page.mouse.move(**point(strip, 8 / 120))
+    expect(hint).not_to_contain_text("Not analysed")
+    with page.expect_request("**/v1/analysis/skipped") as begun:
+        button(page, "Analyse now").click()
+    given = begun.value.post_data_json
+    times = [(parse_time(given[each]) - start_us) / S for each in ("from", "to")]
+    assert (given["cameras"], times) == (["hour"], [18, 120])
+    expect(page.locator("body")).to_contain_text("Pieces analysed: 7.")
+
+
+def test_live_box_tells_its_age_and_goes_when_stale(page, system):
+    ages_s = [3]
+
+    def answer(route: Route) -> None:
+        sight = {"at": format_time(now_us() - ages_s[-1] * S), "score": 0.9, "box": BOAT}
+        track = {"event_id": "1", "class": "cow", "sights": [sight]}
+        route.fulfill(json={"tracks": [track], "windows": [], "masked": False})
+
+    page.route("**/v1/cameras/cam-0/analysis?*", answer)
+    open_camera(page, system, "cam-0")
+    live, boxes = page.get_by_test_id("go-live"), page.get_by_test_id("object-box")
+    expect(live).to_have_attribute("aria-pressed", "true")
+    page.keyboard.press("o")
+    expect(boxes).to_have_text([re.compile(r"Cow \d s ago")])
+    ages_s.append(9)
+    expect(boxes).to_have_count(0)
+    expect(live).to_have_attribute("aria-pressed", "true")

@@ -4,7 +4,9 @@ from dataclasses import replace
 
 import pytest
 from testlib.sample_windows import (
+    T0,
     VERSION,
+    S,
     make_contribution,
     make_result,
     make_skipped_window,
@@ -13,6 +15,7 @@ from tests.fakes.whole_api import YARD, ok
 from tests.integration.api.test_timeline_operations import at, get
 
 from kilocam.analysis import SkipReason
+from kilocam.api.endpoints.system import analysis_stats
 from kilocam.events import WindowWriter
 from kilocam.events.kinds.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
 
@@ -92,3 +95,24 @@ async def test_viewer_gets_nothing_that_touches_a_mask(api):
     hidden = {"at": right["at"], "motion": [], "detector_ran": False, "boxes": []}
     assert masked["windows"][0]["pictures"] == [left, hidden]
     assert masked["tracks"][0]["sights"] == whole["tracks"][0]["sights"][:1]
+
+
+async def test_unanalysed_times_are_skipped_or_missing_windows_but_no_quiet_ones(api, monkeypatch):
+    async def times(first_s, last_s):
+        found = ok(await get(viewer, "cameras/gate/unanalysed", first_s, last_s))["items"]
+        return [tuple(each.values()) for each in found]
+
+    reasons = dict.fromkeys([*range(-10, 40), *range(60, 70)], SkipReason.QUIET)
+    reasons |= dict.fromkeys((10, 11, 13), SkipReason.OVERLOAD) | {30: SkipReason.CAMERA}
+    await WindowWriter(api.stores.database, VERSION).skip(
+        [make_skipped_window(*each) for each in reasons.items()]
+    )
+    viewer = await api.user("Tom", grants=[{"cameras": ["gate"]}])
+    assert (await get(viewer, "cameras/yard/unanalysed")).status_code == 404
+    overload = at(20), at(28), "overload", 6
+    monkeypatch.setattr(analysis_stats, "now_us", lambda: T0 + 150 * S)
+    assert await times(0, 200) == [overload, (at(80), at(120), "waiting", None)]
+    assert await times(40, 70) == await times(140, 200) == []
+    monkeypatch.setattr(analysis_stats, "now_us", lambda: T0 + 90_000 * S)
+    assert await times(130, 200) == [(at(140), at(200), "missed", None)]
+    assert await times(0, 80_000) == [overload, (at(138), at(80_000), "missed", None)]

@@ -96,6 +96,9 @@ async def test_footage_equals_that_at_the_site_and_has_the_masks_of_both(linked)
     details = ok(await centre.admin().get(f"{HERE}/analysis", params=span))
     assert [each["event_id"] for each in details["tracks"]] == [passed[0]["id"]]
     assert ok(await ann.get(f"{HERE}/analysis", params=span))["masked"]
+    span["to"] = format_time(T0 + 20_000_000)
+    missed = ok(await centre.admin().get(f"{HERE}/unanalysed", params=span))["items"]
+    assert [each["start"] for each in missed] == [format_time(T0 + 2_000_000)]
 
 
 async def test_viewers_share_a_stream_until_their_access_ends(linked, monkeypatch):

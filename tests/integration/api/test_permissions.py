@@ -103,6 +103,7 @@ TABLE = [
         acknowledge_notifications get_push_key add_push_device mark_reviewed list_reviewed"""),
     (PEOPLE | {"screen"}, VIEWERS, "get_snapshot get_streams get_still"),
     (PEOPLE, VIEWERS, "get_timeline get_adjacent_event search_area get_analysis_details"),
+    (PEOPLE, VIEWERS, "list_unanalysed"),
     (PEOPLE | {"screen"}, None, "list_cameras get_status list_layouts get_plan"),
     (PEOPLE | {"screen"}, None, "list_active_cameras"),
     (PEOPLE, None, "get_health list_problem_kinds list_sites"),

@@ -22,12 +22,16 @@ group by camera, class, run order by camera, start_us, class;
 
 -- name: times_without_windows
 -- Times since $3 in which two or more windows of a camera in a row have no row. Cameras with few
--- pictures have windows further apart than 2 s, so the camera's own usual distance counts.
+-- pictures have windows further apart than 2 s, so the camera's own usual distance counts. With an
+-- end in $4, the time after the last window counts too.
 select asked.camera, missing.start_us, missing.end_us
 from unnest($2::text[]) asked (camera), lateral (
   with steps as materialized (
     select start, lag(start, 1, $3::timestamptz) over (order by start) as before
-    from camera_windows($1, asked.camera, $3, 'infinity')
+    from (
+      select start from camera_windows($1, asked.camera, $3, coalesce($4::timestamptz, 'infinity'))
+      union all select $4 where $4 is not null
+    ) starts
   ), usual as materialized (
     select greatest(interval '2 s', case when count(*) >= 8
       then percentile_disc(0.25) within group (order by start - before) end) as distance
@@ -39,15 +43,47 @@ from unnest($2::text[]) asked (camera), lateral (
 order by 1, 2;
 
 -- name: hours_without_windows
--- The same between $3 and $4, from the last window of an hour to the next hour that has one.
+-- The same between $3 and $4, from the last window of an hour to the next hour that has one, or
+-- with $5 to the end.
 select camera, before as start_us, least(hour, $4) as end_us from (
   select camera, hour, lag(max(last), 1, $3::timestamptz) over (partition by camera order by hour) as before
-  from window_count
-  where tenant = $1 and camera = any($2::text[]) and hour >= date_trunc('hour', $3::timestamptz, 'UTC')
+  from (
+    select camera, hour, last from window_count
+    where tenant = $1 and camera = any($2::text[]) and hour >= date_trunc('hour', $3::timestamptz, 'UTC')
+    union all select unnest($2), $4::timestamptz, null where $5::boolean
+  ) counts
   group by camera, hour
 ) hours
 where least(hour, $4::timestamptz) - before > interval '5 minutes'
 order by 1, 2;
+
+-- name: skipped_times
+-- The windows of a camera from $3 to $4 that were skipped although something may have moved, joined
+-- where less than $5 microseconds lie between them. Only the $6 hours with most of them are read. Each
+-- further hour is one time, up to its last such window.
+with hours as materialized (
+  select hour, sum(windows) as windows, max(last) as last, min(outcome) as outcome,
+    row_number() over (order by sum(windows) desc, hour desc) <= $6 as is_read
+  from window_count
+  where tenant = $1 and camera = $2 and hour >= date_trunc('hour', $3::timestamptz, 'UTC') and hour < $4
+    and outcome not in ('looked', 'quiet', 'camera') and windows > 0
+  group by hour
+), skipped as (
+  select each.* from hours, lateral (
+    select start, max(ends) as ends, min(outcome) as outcome, max(ends) - start as length
+    from camera_windows($1, $2, greatest(hour, $3), least(hour + interval '1 hour', $4))
+    group by start having bool_and(outcome not in ('looked', 'quiet', 'camera'))
+  ) each where is_read
+  union all
+  select hour, last + interval '2 s', outcome, windows * interval '2 s' from hours where not is_read
+), steps as (
+  select *, start - lag(ends) over (order by start) >= $5::bigint * interval '1 microsecond' as is_first
+  from skipped
+)
+select min(start) as start_us, max(ends) as end_us, mode() within group (order by outcome) as cause,
+  (date_part('epoch', sum(length)) * 1e6)::bigint as skipped_us
+from (select *, count(*) filter (where is_first) over (order by start) as run from steps) runs
+group by run order by 1;
 
 -- name: count_ranges
 -- Number of ranges in which some of these classes were not analysed.

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from kilocam.core import Span
+from kilocam.core import HOUR_US, CameraKey, Span, merge_spans
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.operations import NewOperation, OperationState, insert_operation
@@ -37,6 +37,20 @@ MAX_CAMERAS = 20
 """Each costs the rows of an hour."""
 _BEFORE_US = 300_000_000
 """Earlier windows show the usual distance between the camera's windows."""
+_EXACT_HOURS = 6
+"""Of a longer time, a timeline reads only the sums of hours."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class UnanalysedTime:
+    """Windows that were skipped although something may have moved, or a time without windows."""
+
+    start_us: int
+    end_us: int
+    cause: str
+    """A `SkipReason`; without windows `waiting` while live analysis may come, else `missed`."""
+    skipped_us: int | None = None
+    """How much of it was skipped; None without windows."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -211,6 +225,29 @@ class BackfillRequestStore:
         async with event_transaction(self._database, tenant) as transaction:
             return await find_missing_windows(transaction, tenant, cameras, from_us, now_us)
 
+    async def unanalysed_times(
+        self, key: CameraKey, span: Span, join_us: int, now_us: int
+    ) -> list[UnanalysedTime]:
+        """Those of one camera in order of time, whether or not they have footage."""
+        from_us, to_us = span.start_us, span.end_us
+        exact_us = to_us - _EXACT_HOURS * HOUR_US
+        async with event_transaction(self._database, key.tenant) as transaction:
+            skipped = await transaction.fetch(
+                _SQL["skipped_times"], *key, from_us, to_us, join_us, 2 * _EXACT_HOURS
+            )
+            missing = await _find_missing(
+                transaction, key.tenant, [key.camera], from_us, exact_us, to_us=to_us
+            )
+        found = [UnanalysedTime(**row) for row in skipped] + [
+            UnanalysedTime(
+                start_us=each.start_us,
+                end_us=each.end_us,
+                cause="waiting" if each.start_us > now_us - MAX_WAIT_US else "missed",
+            )
+            for each in merge_spans(missing.get(key.camera, ()))
+        ]
+        return sorted(found, key=lambda each: each.start_us)
+
 
 def estimate_cost(
     stretches: int,
@@ -318,15 +355,27 @@ async def find_missing_windows(
     A window that waits for analysis has no row, so footage of such a time is not analysed. Recent
     times are found to the second. Older ones come from the counts of each hour.
     """
-    cameras, recent_us = list(cameras[:MAX_CAMERAS]), now_us - MAX_WAIT_US
-    rows = []
+    return await _find_missing(
+        transaction, tenant, cameras[:MAX_CAMERAS], from_us, now_us - MAX_WAIT_US
+    )
+
+
+async def _find_missing(
+    transaction: Transaction,
+    tenant: str,
+    cameras: Sequence[str],
+    from_us: int,
+    recent_us: int,
+    *,
+    to_us: int | None = None,
+) -> dict[str, list[Span]]:
+    """With `to_us`, the time from the last window up to then is missing too."""
+    rows, first_us = [], max(from_us - _BEFORE_US, recent_us - (_BEFORE_US if to_us else 0))
     if from_us < recent_us:
         rows += await transaction.fetch(
-            _SQL["hours_without_windows"], tenant, cameras, from_us, recent_us
+            _SQL["hours_without_windows"], tenant, cameras, from_us, recent_us, bool(to_us)
         )
-    rows += await transaction.fetch(
-        _SQL["times_without_windows"], tenant, cameras, max(from_us - _BEFORE_US, recent_us)
-    )
+    rows += await transaction.fetch(_SQL["times_without_windows"], tenant, cameras, first_us, to_us)
     found: dict[str, list[Span]] = {}
     for row in rows:
         if row["end_us"] > from_us:

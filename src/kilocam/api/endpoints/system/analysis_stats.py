@@ -8,12 +8,13 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.events import split_names
-from kilocam.api.endpoints.footage.footage import SpanOut, span_out
+from kilocam.api.endpoints.footage.footage import MAX_FOOTAGE_US, SpanOut, check_range, span_out
 from kilocam.api.input_checks import REPEATABLE
 from kilocam.ask import AnalysisCoverage
+from kilocam.ask.coverage import MAX_UNSEEN_US, NORMAL_LAG_US
 from kilocam.ask.reads.local_reads import read_analysis
-from kilocam.core import DAY_US, format_time, now_us
-from kilocam.core.types.api_model import ApiModel, Moment
+from kilocam.core import DAY_US, Span, format_time, now_us
+from kilocam.core.types.api_model import ApiModel, Moment, RangeIn
 from kilocam.events import (
     AUDIT,
     GATE,
@@ -32,6 +33,8 @@ from kilocam.sites.regions.camera_split import by_owner
 
 _STAGES = (GATE, "residual", "decode", "difference", "detector", "whole", "tiles", "detail", AUDIT)
 """In the order in which a window goes through them."""
+_MAX_TIMES = 500
+"""Skipped times are joined so that a range has no more."""
 
 
 class AnalysisIn(ApiModel):
@@ -131,6 +134,30 @@ class AnalysisOut(RegionalAnswer):
     cameras: list[CameraAnalysis]
 
 
+class UnanalysedTimeOut(ApiModel):
+    """A time in which something may have happened that has no event."""
+
+    start: str
+    end: str
+    cause: Annotated[
+        str,
+        Field(
+            description="Why its windows were skipped, such as `overload`. If it has none: "
+            "`waiting` while live analysis may still reach it, else `missed`."
+        ),
+    ]
+    skipped_s: Annotated[
+        float | None, Field(description="How much of it was skipped. Null: it has no windows.")
+    ]
+
+
+class UnanalysedOut(ApiModel):
+    """Times in their order. A time without footage has no windows either: see `get_footage`."""
+
+    items: list[UnanalysedTimeOut]
+    usual_s: Annotated[float, Field(description="So much footage without windows is normal.")]
+
+
 @dataclass(frozen=True, slots=True)
 class _Request:
     cameras: tuple[str, ...]
@@ -138,7 +165,7 @@ class _Request:
 
 
 class AnalysisEndpoints(EndpointSet):
-    """The endpoint for statistics of the analysis."""
+    """The endpoints for statistics of the analysis."""
 
     def __init__(
         self,
@@ -181,6 +208,34 @@ class AnalysisEndpoints(EndpointSet):
             cascade=_cascade(counts),
             cameras=[_camera_analysis(each, named=bool(cameras)) for each in analysed],
         )
+
+    @endpoint(
+        name="list_unanalysed",
+        summary="List the times of a camera that were not analysed, within up to 7 days.",
+        method="GET",
+        path="/v1/cameras/{id}/unanalysed",
+        needs=Role.VIEWER,
+        reach=Reach.CAMERA,
+        runs="at_site",
+    )
+    async def unanalysed(self, caller: Caller, given: RangeIn) -> UnanalysedOut:
+        """Without quiet times, and without the last seconds, in which analysis is always behind."""
+        check_range(given.start, given.end, MAX_FOOTAGE_US)
+        key, _ = await self._cameras.view(caller, given.id)
+        end_us = max(given.start, min(given.end, now_us() - NORMAL_LAG_US))
+        join_us = max(MAX_UNSEEN_US, (end_us - given.start) // _MAX_TIMES)
+        span = Span(start_us=given.start, end_us=end_us)
+        items = [
+            UnanalysedTimeOut(
+                start=format_time(each.start_us),
+                end=format_time(each.end_us),
+                cause=each.cause,
+                skipped_s=each.skipped_us and each.skipped_us / 1e6,
+            )
+            for each in await self._backfills.unanalysed_times(key, span, join_us, now_us())
+            if each.start_us < end_us > given.start
+        ]
+        return UnanalysedOut(items=items, usual_s=MAX_UNSEEN_US / 1e6)
 
     async def _read_here(self, caller: Caller, request: _Request) -> list[AnalysisCoverage]:
         cameras = caller.narrow(request.cameras)

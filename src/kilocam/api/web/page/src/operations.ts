@@ -15,7 +15,7 @@ export type TokenOut = { id: string; tenant: string; role: string; name: string;
 export type TokenList = { items: Array<TokenOut>; next_cursor: string | null; };
 export type UserList = { items: Array<UserOut>; next_cursor?: null; };
 export type InvitationOut = { id: string; name: string; kind: string; role: "admin" | "operator" | "viewer" | null; grants: Array<Grant>; enabled: boolean; uses_codes: boolean; passkeys: Array<PasskeyOut>; invited_until: string | null; link: string; };
-export type NotificationOut = { id: number; rule_name: string; kind: string; camera: string; label: string; problem_kind: string; is_over: boolean; cause: string; event_id: string; at: string; count: number; acknowledged: boolean; problem: string; not_checked: boolean; detail: Record<string, string>; };
+export type NotificationOut = { id: number; rule_name: string; kind: string; camera: string; label: string; problem_kind: string; is_over: boolean; ended: string | null; cause: string; event_id: string; at: string; count: number; acknowledged: boolean; problem: string; not_checked: boolean; detail: Record<string, string>; };
 export type NotificationList = { silent_regions?: Array<string>; items: Array<NotificationOut>; next_cursor: string | null; };
 export type PushKeyOut = { key: string; };
 export type ReviewedOut = { events: Array<string>; };
@@ -245,6 +245,8 @@ export type CascadeOut = { stages: Array<StageOut>; missed: MissedOut; };
 export type NotSoughtOut = { class: string; from: string; to: string; };
 export type CameraAnalysis = { camera: string; offered: number; looked: number; skipped: Record<string, number>; last_look: string | null; cascade: CascadeOut | null; not_sought: Array<NotSoughtOut>; not_heard: Array<SpanOut>; };
 export type AnalysisOut = { silent_regions?: Array<string>; offered: number; looked: number; skipped: Record<string, number>; cascade: CascadeOut; cameras: Array<CameraAnalysis>; };
+export type UnanalysedTimeOut = { start: string; end: string; cause: string; skipped_s: number | null; };
+export type UnanalysedOut = { items: Array<UnanalysedTimeOut>; usual_s: number; };
 export type ApiServerOut = { name: string; version: string; draining: boolean; streams: number; };
 export type ApiServerList = { items: Array<ApiServerOut>; next_cursor?: null; };
 export type MachineOut = { name: string; state: "running" | "draining" | "drained" | "refused" | "away"; drain: boolean; roles: Array<string>; labels: Array<string>; address: string; version: string; recorders: number; cameras: number; recording: number; clock_offset_s: number; away_since: string | null; uncopied_bytes: number | null; uncopied: string; problems: Array<string>; };
@@ -294,7 +296,7 @@ export type Operations = {
   renew_invitation: [{ id: string; }, InvitationOut];
   change_user: [{ id: string; role?: "admin" | "operator" | "viewer" | null; grants?: Array<Grant>; enabled?: boolean; }, UserOut];
   remove_user: [{ id: string; }, null];
-  list_notifications: [{ cursor?: string | null; limit?: number; }, NotificationList];
+  list_notifications: [{ cursor?: string | null; limit?: number; about?: "visitors" | "system" | null; }, NotificationList];
   acknowledge_notifications: [{ ids: Array<number>; }, null];
   get_push_key: [{ }, PushKeyOut];
   add_push_device: [{ endpoint: string; p256dh: string; auth: string; }, null];
@@ -475,6 +477,7 @@ export type Operations = {
   change_retention_rule: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; camera?: string; group?: string; }, RetentionRuleOut];
   preview_retention: [{ changes: Array<PlannedChange>; }, FootageLossOut];
   show_analysis: [{ camera?: string; from?: string | null; }, AnalysisOut];
+  list_unanalysed: [{ id: string; from: string; to: string; }, UnanalysedOut];
   list_api_servers: [{ }, ApiServerList];
   drain_api_server: [{ name: string; }, null];
   resume_api_server: [{ name: string; }, null];
@@ -715,6 +718,7 @@ export const ROUTES = {
   change_retention_rule: ["PATCH", "/v1/retention/rules"],
   preview_retention: ["POST", "/v1/retention/preview"],
   show_analysis: ["GET", "/v1/analysis"],
+  list_unanalysed: ["GET", "/v1/cameras/{id}/unanalysed"],
   list_api_servers: ["GET", "/v1/api-servers"],
   drain_api_server: ["PUT", "/v1/api-servers/{name}/drain"],
   resume_api_server: ["DELETE", "/v1/api-servers/{name}/drain"],

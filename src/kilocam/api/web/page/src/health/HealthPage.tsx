@@ -30,6 +30,7 @@ export function HealthPage() {
         <h1>{text}</h1>
         <p class={trouble ? "trouble" : "dim"}>{trouble || (!!cameras.length && summaryOf(cameras))}</p>
       </div>
+      {!data && !trouble && <p class="note">{t("Loading…")}</p>}
       {data && (
         <>
           <ProblemList problems={data.problems} />

@@ -1,13 +1,12 @@
-// The link in the top bar that says whether all is well.
+// The link in the top bar that says whether all is well. It has no number: the bell has the one counter.
 import { PHONE, useMedia } from "../ui/useMedia";
 import { STATE_ICONS, useBriefHealth, verdictOf } from "./useHealth";
 import { t } from "../i18n";
 import "./health.css";
 
 export function HealthStatus() {
-  const health = useBriefHealth();
   const isPhone = useMedia(PHONE);
-  const [state, text] = verdictOf(health);
+  const [state, text] = verdictOf(useBriefHealth());
   const Icon = STATE_ICONS[state];
   return (
     <a
@@ -15,11 +14,11 @@ export function HealthStatus() {
       class="button with-icon health-status"
       data-health={state}
       data-testid="health-status"
-      aria-label={text}
+      aria-label={state === "problems" ? `${t("Needs attention")}: ${text}` : text}
       title={t("Health")}
     >
       <Icon aria-hidden="true" />
-      {isPhone ? health.data?.count || "" : text}
+      {!isPhone && (state === "problems" ? t("Needs attention") : text)}
     </a>
   );
 }

@@ -57,9 +57,13 @@ export function useBriefHealth(): Loaded<HealthOut | undefined> {
   return ofPage ?? own;
 }
 
-/** An answer that could not be renewed never says that all is well. */
-export function verdictOf({ data, trouble }: Loaded<HealthOut | undefined>): [HealthOut["state"], string] {
-  if (!data && !trouble) return ["unchecked", t("Checking…")];
+let newest: Loaded<HealthOut | undefined> | undefined;
+
+/** Until its own answer comes, the page says what the top bar says. An answer that could not be renewed never says that all is well. */
+export function verdictOf(health: Loaded<HealthOut | undefined>): [HealthOut["state"], string] {
+  if (health.data || health.trouble) newest = health;
+  if (!newest) return ["unchecked", t("Checking…")];
+  const { data, trouble } = newest;
   if (data?.count) return ["problems", data.count === 1 ? t("1 problem") : t("{0} problems", data.count)];
   return data?.state === "well" && !trouble ? ["well", t("All is well")] : ["unchecked", t("Not all checked")];
 }

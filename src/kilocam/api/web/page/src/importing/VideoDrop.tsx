@@ -59,9 +59,9 @@ export function VideoDrop() {
         </div>
       )}
       {(step !== "choosing" || needsPage || !!refusals.length) && (
-        <p class="banner import-banner">
+        <aside class="banner import-banner" aria-label={t("Import videos")}>
           {t("Import videos")}: {state ?? (waits || `${Math.floor(100 * progress)} %`)} <button onClick={openImport}>{t("Show it")}</button>
-        </p>
+        </aside>
       )}
     </>
   );

@@ -57,12 +57,10 @@ function useOperations(openMs: number, idleMs: number) {
 
 /** Shown only while operations are open. */
 export function OperationsSign() {
-  const count = useOperations(5000, 0).data?.filter(isOpen).length;
-  return count ? (
+  return useOperations(5000, 0).data?.some(isOpen) ? (
     <a href="#/operations" class="button icon" title={t("Operations")} data-testid="operations-sign">
       <ListChecks aria-hidden="true" />
       <span class="visually-hidden">{t("Operations")}</span>
-      <b class="badge">{count}</b>
     </a>
   ) : null;
 }
@@ -73,6 +71,7 @@ export function OperationsPage() {
     <section class="operations">
       <h1>{t("Operations")}</h1>
       <Trouble text={trouble} />
+      {!data && !trouble && <p class="note">{t("Loading…")}</p>}
       {data?.length === 0 && (
         <EmptyState icon={ListChecks} title={t("No operations")}>
           <p>{t("Saving, exports and imports appear here. They go on when you close the page.")}</p>

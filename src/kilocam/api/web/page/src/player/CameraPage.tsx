@@ -26,6 +26,7 @@ import { SubStreamOffer } from "./SubStreamOffer";
 import { stripHeight } from "./timeline/drawStrip";
 import { GapList } from "./timeline/GapList";
 import { Timeline } from "./timeline/Timeline";
+import { UnanalysedNote } from "./timeline/UnanalysedNote";
 import { Player, usePlayer } from "./usePlayer";
 import "./player.css";
 
@@ -119,7 +120,8 @@ function ClipPanel({ player, clip }: { player: Player; clip: Period }) {
   );
 }
 
-function FootageNotes({ player: { id, footage, playback, video } }: { player: Player }) {
+function FootageNotes({ player }: { player: Player }) {
+  const { id, footage, playback, video } = player;
   const found = footage.data?.[0] ?? null;
   const restart = () => video.change({ fetches: video.fetches + 1 });
   return (
@@ -128,7 +130,9 @@ function FootageNotes({ player: { id, footage, playback, video } }: { player: Pl
       {footage.trouble ? (
         <p class="trouble">{footage.trouble.message}</p>
       ) : (
-        <GapList found={found} onSeek={playback.seek} />
+        <GapList found={found} onSeek={playback.seek}>
+          <UnanalysedNote player={player} />
+        </GapList>
       )}
       <AwayFootage found={found} onSeek={playback.seek} />
     </>

@@ -1,5 +1,5 @@
 // The state that the parts of the player share.
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { operates, useShared } from "../session";
 import { isDataSaverOn } from "../ui/DataSaver";
 import { MAX_CAMERAS, Period, isCameraId, parsePeriod, parseTime, useSelection } from "./address";
@@ -8,6 +8,7 @@ import { useRules } from "../rules/useRules";
 import { usePictureZoom } from "./stage/usePictureZoom";
 import { useFootage } from "./timeline/footage";
 import { useEventJumps, useHits, useMarks } from "./timeline/timelineEvents";
+import { cutToFootage, useUnanalysed } from "./timeline/unanalysed";
 import { contains, useShownPeriod } from "./timeline/useShownPeriod";
 import { usePlayback } from "./usePlayback";
 import { Camera } from "../api";
@@ -61,7 +62,13 @@ export function usePlayer(id: string, query: URLSearchParams) {
   );
   const shown = useShownPeriod(query, playback, clip, film);
   const footage = useFootage(ids, shown);
-  const marks = useMarks(ids, shown);
+  const [analyses, setAnalyses] = useState(0); // of skipped footage, begun here
+  const missed = useUnanalysed(ids, shown, analyses).data;
+  const unanalysed = useMemo(
+    () => footage.data?.map((each, n) => (missed?.[n] ? cutToFootage(missed[n], each) : [])) ?? [],
+    [footage.data, missed],
+  );
+  const marks = useMarks(ids, { ...shown, moves: shown.moves + analyses });
   const hits = useHits(ids, shown, selection);
   const jumps = useEventJumps(ids, playback, selection.label, (event) => select({ event }), hits.data?.items);
   const details = useAnalysisDetails(ids, playback, selection);
@@ -74,11 +81,8 @@ export function usePlayer(id: string, query: URLSearchParams) {
   const toggleClip = () => (clip || !maySave ? select({ clip: null }) : markClip(false));
   const toggleArea = () =>
     select({ area: null, isDrawing: ids.length === 1 && !selection.isDrawing && !selection.area });
-  // Analysis is behind live video, so both switches go to a moment that it has seen.
-  const toggleObjects = () => {
-    if (playback.isLive && !selection.marksAll) playback.seek(Date.now() - ANALYSED_MS);
-    select({ marksAll: !selection.marksAll });
-  };
+  const toggleObjects = () => select({ marksAll: !selection.marksAll });
+  // Analysis is behind live video, so this goes to a moment that it has seen.
   const toggleWhy = () => {
     const explains = ids.length === 1 && !selection.explains;
     if (playback.isLive && explains) playback.pauseAt(Date.now() - ANALYSED_MS);
@@ -87,6 +91,8 @@ export function usePlayer(id: string, query: URLSearchParams) {
   return {
     ...{ id, ids, camera, film, imported, maySave, mayErase, playback, shown, footage, marks, hits, jumps, details },
     ...{ ...selection, clip, erases, select, markClip, toggleClip, toggleArea, toggleObjects, toggleWhy },
+    unanalysed,
+    countAnalysis: () => setAnalyses((was) => was + 1),
     several: ids.length > 1,
     video: useVideoState(),
     zoom: usePictureZoom(),

@@ -1,24 +1,27 @@
 // The boxes on the videos. They go by the time of the frame on the screen, not by the player's clock.
 import { RefObject } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { t } from "../../i18n";
 import { colourOf, nameOfClass } from "../timeline/timelineEvents";
 import { Player } from "../usePlayer";
 import { formatScore, hasEvent } from "./reasons";
-import { sightAt } from "./tracks";
+import { liveSight, sightAt } from "./tracks";
 import { Details, SAME_PICTURE_MS, pictureAt } from "./useAnalysisDetails";
 import "./objects.css";
 
 type Frame = { at: number; aspect: number };
 
-/** What the stage's video of this number shows; `HlsPlayer` notes each frame at its element. */
-function useFrame(element: RefObject<HTMLElement>, index: number): Frame | null {
+/** What the stage's video of this number shows; `HlsPlayer` notes each frame at its element. Live video shows the present. */
+function useFrame(element: RefObject<HTMLElement>, index: number, isLive: boolean): Frame | null {
   const [frame, setFrame] = useState<Frame | null>(null);
   useLayoutEffect(() => {
     const grid = element.current!.closest(".stage-grid")!;
     const read = () => {
-      const video = grid.querySelectorAll("video")[index];
-      const isShown = video?.videoWidth && video.dataset.now && video.style.visibility !== "hidden";
-      setFrame(isShown ? { at: Number(video.dataset.now), aspect: video.videoWidth / video.videoHeight } : null);
+      // A live video that stands has a veil beside it.
+      const video = isLive ? grid.children[index]?.querySelector<HTMLVideoElement>("video:only-child") : grid.querySelectorAll("video")[index];
+      const at = isLive ? Date.now() : Number(video?.dataset.now);
+      const isShown = video?.videoWidth && at && video.style.visibility !== "hidden";
+      setFrame(isShown ? { at, aspect: video.videoWidth / video.videoHeight } : null);
     };
     const observer = new MutationObserver(read);
     observer.observe(grid, { subtree: true, attributeFilter: ["data-now"] });
@@ -28,7 +31,7 @@ function useFrame(element: RefObject<HTMLElement>, index: number): Frame | null 
       observer.disconnect();
       clearInterval(timer);
     };
-  }, [index]);
+  }, [index, isLive]);
   return frame;
 }
 
@@ -42,12 +45,15 @@ export function ObjectBoxes({ player }: { player: Player }) {
 
 function CameraBoxes({ player, details, index }: { player: Player; details: Details; index: number }) {
   const cell = useRef<HTMLDivElement>(null);
-  const frame = useFrame(cell, index);
+  const { isLive } = player.playback;
+  const frame = useFrame(cell, index, isLive);
   return (
     <div ref={cell}>
       {frame && (
         <div class="object-frame" style={{ "--aspect": String(frame.aspect) }}>
-          {player.explains ? (
+          {isLive ? (
+            <LiveBoxes {...{ details }} at={frame.at} />
+          ) : player.explains ? (
             <PictureBoxes {...{ details }} at={frame.at} chosen={player.event} />
           ) : (
             <TrackBoxes {...{ player, details }} at={frame.at} />
@@ -55,6 +61,19 @@ function CameraBoxes({ player, details, index }: { player: Player; details: Deta
         </div>
       )}
     </div>
+  );
+}
+
+/** Analysis is some seconds behind, so each box says how old it is. */
+function LiveBoxes({ details, at }: { details: Details; at: number }) {
+  return (
+    <>
+      {details.tracks.map((track) => {
+        const sight = liveSight(track, at);
+        const age = sight && t("{0} s ago", Math.max(1, Math.round((at - sight.at) / 1000)));
+        return sight && <Outline key={track.id} {...sight} label={track.label} kind="late" age={age} />;
+      })}
+    </>
   );
 }
 
@@ -99,9 +118,9 @@ function placeOf(box: number[]) {
   return { left, top, width, height };
 }
 
-type OutlineProps = { box: number[]; label: string; score: number; kind: "chosen" | "event" | "silent"; number?: number };
+type OutlineProps = { box: number[]; label: string; score: number; kind: "chosen" | "event" | "silent" | "late"; number?: number; age?: string };
 
-function Outline({ box, label, score, kind, number }: OutlineProps) {
+function Outline({ box, label, score, kind, number, age }: OutlineProps) {
   const [x = 0, y = 0, width = 0] = box;
   return (
     <div
@@ -113,7 +132,7 @@ function Outline({ box, label, score, kind, number }: OutlineProps) {
       <span class={x + width / 2 > 0.7 ? "at-right" : ""}>
         {number && `${number} · `}
         <span>{nameOfClass(label)} </span>
-        {formatScore(score)}
+        {age ?? formatScore(score)}
       </span>
     </div>
   );

@@ -4,11 +4,12 @@ import { AnalysedPictureOut, AnalysisDetailsOut } from "../../operations";
 import { Period, Selection } from "../address";
 import { PeriodLoad, SELDOM_MS, usePeriodLoad } from "../timeline/usePeriodLoad";
 import { Playback } from "../usePlayback";
-import { Track } from "./tracks";
+import { STALE_MS, Track } from "./tracks";
 
 const STEP_MS = 20_000; // a step before the moment and one after it are loaded too
 const FRESH_MS = 30_000; // so long, analysis may still add to a moment
 const FRESH_RENEWAL_MS = 3000;
+const LIVE_RENEWAL_MS = 700;
 const SLACK_MS = 300; // windows do not meet exactly
 export const SAME_PICTURE_MS = 60;
 
@@ -40,12 +41,13 @@ export function useAnalysisDetails(
   { event, marksAll, explains }: Selection,
 ): PeriodLoad<Details[]> {
   const step = Math.floor(now / STEP_MS);
-  const period = { from: (step - 1) * STEP_MS, to: (step + 2) * STEP_MS, moves: step };
-  const subject = !isLive && (event || marksAll || explains) ? `${ids} ${explains}` : "";
-  const everyMs = now > Date.now() - FRESH_MS ? FRESH_RENEWAL_MS : SELDOM_MS;
+  const period = { from: isLive ? now - STALE_MS : (step - 1) * STEP_MS, to: (step + 2) * STEP_MS, moves: step };
+  const windows = explains && !isLive;
+  const subject = marksAll || (!isLive && (event || explains)) ? `${ids} ${windows} ${isLive}` : "";
+  const everyMs = isLive ? LIVE_RENEWAL_MS : now > Date.now() - FRESH_MS ? FRESH_RENEWAL_MS : SELDOM_MS;
   return usePeriodLoad(subject, period, everyMs, (range) =>
     Promise.all(
-      ids.map(async (id) => parseDetails(await api("get_analysis_details", { id, ...range, windows: explains }), period)),
+      ids.map(async (id) => parseDetails(await api("get_analysis_details", { id, ...range, windows }), period)),
     ),
   );
 }

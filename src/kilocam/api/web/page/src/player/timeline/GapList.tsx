@@ -1,4 +1,5 @@
 // What is missing, in words; a click shows the last picture before a gap.
+import { ComponentChildren } from "preact";
 import { Footage, Span } from "../../api";
 import { formatClock, formatDuration } from "../../format";
 import { t } from "../../i18n";
@@ -9,7 +10,9 @@ const MAX_SHOWN = 4;
 const length = (span: Span): number => Date.parse(span.end) - Date.parse(span.start);
 const total = (spans: Span[]): number => spans.reduce((sum, span) => sum + length(span), 0);
 
-export function GapList({ found, onSeek }: { found: Footage | null; onSeek: (at: number) => void }) {
+type Props = { found: Footage | null; onSeek: (at: number) => void; children: ComponentChildren };
+
+export function GapList({ found, onSeek, children }: Props) {
   if (!found) return null;
   const missing = found.gaps.filter((gap) => isFault(gap) || isErased(gap));
   const expired = found.gaps.filter(isExpired);
@@ -23,6 +26,7 @@ export function GapList({ found, onSeek }: { found: Footage | null; onSeek: (at:
           ? t("{0} % recorded", (share * 100).toFixed(share < 0.9995 ? 1 : 0))
           : t("nothing recorded in this stretch")}
       </span>
+      {children}
       {!!found.key_frames_only.length && <span class="dim">· {t("dashed: only key frames are kept")}</span>}
       {!!expired.length && <span class="dim">· {t("pale: only events are kept")}</span>}
       {gaps.slice(0, MAX_SHOWN).map((gap) => (

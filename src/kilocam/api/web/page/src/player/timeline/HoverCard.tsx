@@ -7,11 +7,12 @@ import { holdQueuedPictures } from "../QueuedPicture";
 import { Lane } from "./drawStrip";
 import { explainMoment, isInside } from "./footage";
 import { colourOf, countClasses, nameOfClass } from "./timelineEvents";
+import { explainUnanalysed } from "./unanalysed";
 import { timeAt } from "./useShownPeriod";
 
 type Props = { id: string; lane: Lane; shown: Period; share: number };
 
-export function HoverCard({ id, lane: { footage, marks }, shown, share }: Props) {
+export function HoverCard({ id, lane: { footage, unanalysed, marks }, shown, share }: Props) {
   useLayoutEffect(holdQueuedPictures, [share]);
   const at = timeAt(shown, share);
   const near = (shown.to - shown.from) / 400;
@@ -24,6 +25,7 @@ export function HoverCard({ id, lane: { footage, marks }, shown, share }: Props)
   const event = step > 2000 && events.find(({ from }) => Math.abs(from - at) <= near);
   const wanted = event ? Math.min(event.to, event.from + 2000) : round;
   const problem = footage && explainMoment(footage, at);
+  const missed = unanalysed.find(({ from, to }) => from - near <= at && at <= to + near);
   return (
     <div class="hover-line" style={{ "--at": `${share * 100}%` }}>
       <div class="hover-card" data-testid="hint">
@@ -44,6 +46,7 @@ export function HoverCard({ id, lane: { footage, marks }, shown, share }: Props)
               </span>
             ))}
           {problem && <em>{problem}</em>}
+          {missed && range && <em class="missed">{explainUnanalysed(missed)}</em>}
         </p>
       </div>
     </div>

@@ -14,15 +14,16 @@ import "./timeline.css";
 
 const PAGE_KEYS: Record<string, number> = { PageUp: 0.5, PageDown: -0.5 };
 
-const useLanes = ({ ids, footage, marks, hits, label }: Player): Lane[] =>
+const useLanes = ({ ids, footage, unanalysed, marks, hits, label }: Player): Lane[] =>
   useMemo(
     () =>
       ids.map((id, n) => ({
         footage: footage.data?.[n],
+        unanalysed: unanalysed[n] ?? [],
         marks: marks.data?.filter((mark) => mark.camera === id && (!label || mark.label === label)) ?? [],
         hits: hits.data?.items.filter((hit) => hit.camera === id),
       })),
-    [footage.data, marks.data, hits.data, label],
+    [footage.data, unanalysed, marks.data, hits.data, label],
   );
 
 export function Timeline({ player }: { player: Player }) {

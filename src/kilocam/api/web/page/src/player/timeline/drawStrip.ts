@@ -5,6 +5,7 @@ import { HAS_12_HOURS } from "../../i18n";
 import { Period } from "../address";
 import { causeOf, isErased, isExpired, isFault } from "./footage";
 import { ListedEvent, Mark, colourOf } from "./timelineEvents";
+import { Unanalysed } from "./unanalysed";
 import { shareOf } from "./useShownPeriod";
 
 const STEPS_S = [1, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 10_800, 21_600, 43_200, 86_400];
@@ -18,7 +19,7 @@ const ROWS = ["person", "vehicle", "animal", "other", "bad"];
 export const laneHeight = (lanes: number): number => (lanes === 1 ? 54 : lanes < 5 ? 36 : 24);
 export const stripHeight = (lanes: number): number => lanes * laneHeight(lanes) + AXIS_PX;
 
-export type Lane = { footage?: Footage; marks: Mark[]; hits?: ListedEvent[] };
+export type Lane = { footage?: Footage; unanalysed: Unanalysed[]; marks: Mark[]; hits?: ListedEvent[] };
 type Painter = {
   context: CanvasRenderingContext2D;
   width: number;
@@ -40,11 +41,12 @@ export function drawStrip(canvas: HTMLCanvasElement, shown: Period, lanes: Lane[
   context.scale(devicePixelRatio, devicePixelRatio);
   context.font = "11px system-ui, sans-serif";
   context.textAlign = "center";
-  for (const { footage, marks, hits } of lanes) {
+  for (const { footage, unanalysed, marks, hits } of lanes) {
     context.translate(0, HEAD_PX);
     context.fillStyle = colour("panel");
     context.fillRect(0, 0, width, height);
     if (footage) drawFootage(painter, footage);
+    drawUnanalysed(painter, unanalysed);
     drawMarks(painter, marks, hits ? 0.4 : 1);
     if (footage) drawErased(painter, footage.gaps.filter(isErased));
     drawHits(painter, hits ?? []);
@@ -73,6 +75,17 @@ function drawFootage(painter: Painter, footage: Footage): void {
   fill(footage.at_site, colour("at-site"));
   fill(footage.away, colour("away"));
   drawGaps(painter, footage.gaps.filter(isFault), "gap");
+}
+
+/** Its hatching leans the other way than that of gaps, so that colour is not the only difference. */
+function drawUnanalysed({ context, height, x, colour }: Painter, parts: Unanalysed[]): void {
+  if (!parts.length) return;
+  context.fillStyle = stripes(context, colour("warn"), -45);
+  for (const { from, to, missedMs } of parts) {
+    context.globalAlpha = 0.25 + (0.3 * missedMs) / (to - from);
+    context.fillRect(x(from), 0, Math.max(2, x(to) - x(from)), height);
+  }
+  context.globalAlpha = 1;
 }
 
 /** It covers the mark of an event that goes on after it. */

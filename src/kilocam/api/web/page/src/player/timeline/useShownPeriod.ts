@@ -19,7 +19,7 @@ export const shareOf = ({ from, to }: Period, at: number): number => (at - from)
 export const timeAt = ({ from, to }: Period, share: number): number => from + share * (to - from);
 
 /** The period that has a moment at a share of its width, but does not reach into the future. */
-function place(at: number, share: number, wantedSpan: number, moves: number, isMoved = false): State {
+export function place(at: number, share: number, wantedSpan: number, moves: number, isMoved = false): State {
   const span = Math.round(clamp(wantedSpan, MIN_SPAN_MS, MAX_SPAN_MS));
   const latest = Date.now() + span * FUTURE_SHARE;
   const end = at + (1 - share) * span;
