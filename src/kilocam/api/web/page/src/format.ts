@@ -93,8 +93,11 @@ function readClock(time: number, zone: string): number {
 const ahead = (time: number, zone = site): number =>
   shown(time, zone) - Math.floor(time / SECOND_MS) * SECOND_MS;
 
-/** When the site's clock shows a time, given as `shown` gives it. */
-const whenShown = (local: number): number => local - ahead(local - ahead(local));
+/** When the site's clock first shows a time, given as `shown` gives it. One that it skips moves on by that step. */
+function whenShown(local: number): number {
+  const [before, after] = [local - ahead(local - DAY_MS), local - ahead(local + DAY_MS)];
+  return shown(before) !== local && shown(after) === local ? after : before;
+}
 
 export const CLOCK_PARTS = {
   hour: HAS_12_HOURS ? "numeric" : "2-digit",
@@ -249,7 +252,7 @@ export const formatBitrate = (bps: number): string =>
   bps >= 1e6 ? `${(bps / 1e6).toFixed(1)} Mbit/s` : `${Math.round(bps / 1e3)} kbit/s`;
 
 export function formatBytes(bytes: number): string {
-  const power = Math.min(4, Math.max(1, Math.floor(Math.log10(bytes) / 3)));
+  const power = Math.min(4, Math.max(1, Math.floor(Math.log10(Number(bytes.toPrecision(3))) / 3)));
   return `${(bytes / 1000 ** power).toLocaleString(language, { maximumSignificantDigits: 3 })} ${" kMGT"[power]}B`;
 }
 

@@ -13,14 +13,16 @@ export function reloadView(): void {
   dispatchEvent(new Event(VIEW_RELOADED));
 }
 
-function readRoute(visit: number): Route {
+/** All after the first question mark: a typed question has one too. */
+export const queryText = (): string => location.hash.replace(/^[^?]*\??/, "");
+
+export function readRoute(visit: number): Route {
   // Links of earlier releases name one view for Review and Search.
   const present = location.hash.replace(/^#\/events\/?$/, "#/review").replace(/^#\/events\b/, "#/search");
   if (present !== location.hash) history.replaceState(null, "", present);
-  const [path = "", query = ""] = location.hash.split("?");
-  const [, place = "", id = ""] = path.split("/");
+  const [, place = "", id = ""] = location.hash.split("?")[0]!.split("/");
   // A plus belongs to a time zone; `setQuery` writes spaces as %20.
-  return { place, id, query: new URLSearchParams(query.replaceAll("+", "%2B")), visit, reloads };
+  return { place, id, query: new URLSearchParams(queryText().replaceAll("+", "%2B")), visit, reloads };
 }
 
 /** Change the address of the present view without a step in the history; empty values go. */

@@ -1,7 +1,7 @@
 // The player's part of the address.
 import { useEffect, useState } from "preact/hooks";
 import { Box, iso } from "../api";
-import { setQuery } from "../route";
+import { queryText, setQuery } from "../route";
 
 export const MAX_CAMERAS = 9;
 const REST_MS = 200; // browsers limit how often the address may change
@@ -11,7 +11,8 @@ export type Period = { from: number; to: number };
 export const isCameraId = (text: string): boolean => /^[a-z0-9_-]+$/.test(text);
 
 export function parseTime(text: string | null): number | null {
-  const time = /^\d{12,13}$/.test(text ?? "") ? Number(text) : Date.parse(text ?? "");
+  // `Date.parse` finds a date in nearly any text with a digit.
+  const time = /^\d{4}-/.test(text ?? "") ? Date.parse(text!) : /^\d{12,13}$/.test(text ?? "") ? Number(text) : NaN;
   return time > 0 && time < Date.UTC(3000) ? time : null;
 }
 
@@ -20,9 +21,9 @@ export function parsePeriod(text: string | null): Period | null {
   return from && to && from < Math.min(to, Date.now()) ? { from, to: Math.min(to, Date.now()) } : null;
 }
 
-function parseBox(text: string | null): Box | null {
+export function parseBox(text: string | null): Box | null {
   const parts = (text ?? "").split(",").map(Number);
-  return parts.length === 4 && parts.every((each) => each >= 0 && each <= 1) ? (parts as Box) : null;
+  return parts.length === 4 && parts.every((each) => each >= 0 && each <= 1) && parts[2] && parts[3] ? (parts as Box) : null;
 }
 
 /** Write values into the address once they rest. */
@@ -83,7 +84,7 @@ export const linkToFilm = ({ camera, from, to }: { camera: string; from: string;
 
 /** The present view with other cameras; `at` is null for live video. */
 export function linkToCameras([first, ...others]: string[], at: number | null): string {
-  const kept = (location.hash.split("?")[1] ?? "")
+  const kept = queryText()
     .split("&")
     .filter((each) => /^(span|q|class|clip|event|objects|why)=/.test(each));
   const query = [at && `at=${iso(at)}`, others.length && `with=${others}`, ...kept].filter(Boolean).join("&");

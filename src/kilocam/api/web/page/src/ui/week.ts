@@ -49,7 +49,7 @@ export const clockAt = (minute: number): string => new Date(minute * 60_000).toI
 /** The first and the last minute of each part of a range on one day. */
 export function partsOn(day: number, { start, end, days }: Range): [number, number][] {
   const [from, to] = [minuteOf(start), minuteOf(end)];
-  const [today, yesterday] = [days.includes(day), days.includes((day + 6) % 7)];
+  const [today, yesterday] = [day, (day + 6) % 7].map((each) => !days.length || days.includes(each));
   if (from < to) return today ? [[from, to]] : [];
   const parts: [number, number][] = [today ? [from, DAY_MINUTES] : [0, 0], [0, yesterday ? to : 0]];
   return parts.filter(([first, last]) => first < last);
