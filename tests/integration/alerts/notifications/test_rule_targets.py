@@ -80,7 +80,7 @@ async def test_new_administrator_hears_of_faults_until_the_rule_is_removed(api):
     report(api, {GATE: DEAD})
     for _ in range(2):
         await service.check_health("default")
-        clock.advance(40 * S)
+        clock.advance(130 * S)
     assert await inbox(api, ann, "rule_name", "kind") == [("Something fails", "offline")]
     assert await listed(ben, "trigger") == {}
 
