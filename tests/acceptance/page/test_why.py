@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 from playwright.sync_api import Page, Route, expect
 from testlib.accessibility import find_serious_faults
-from tests.acceptance.page.screen import WIDER, eventually, open_camera, open_tool
+from tests.acceptance.page.screen import WIDER, eventually, open_tool
 from tests.acceptance.page.shared_system import RunningSystem
 from tests.acceptance.page.test_timeline import button, open_paused, point
 
@@ -201,11 +201,12 @@ def test_live_box_tells_its_age_and_goes_when_stale(page, system):
         route.fulfill(json={"tracks": [track], "windows": [], "masked": False})
 
     page.route("**/v1/cameras/cam-0/analysis?*", answer)
-    open_camera(page, system, "cam-0")
+    page.goto(f"{system.url}/#/camera/cam-0")
     live, boxes = page.get_by_test_id("go-live"), page.get_by_test_id("object-box")
     expect(live).to_have_attribute("aria-pressed", "true")
     page.keyboard.press("o")
-    expect(boxes).to_have_text([re.compile(r"Cow \d s ago")])
+    expect(boxes).to_have_text(["Cow"])
+    expect(page.get_by_test_id("stage")).to_contain_text(re.compile(r"Boxes: \d s ago"))
     ages_s.append(9)
     expect(boxes).to_have_count(0)
     expect(live).to_have_attribute("aria-pressed", "true")

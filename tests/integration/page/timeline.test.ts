@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { liveSight, sightAt } from "page/player/objects/tracks";
+import { liveSights, sightAt } from "page/player/objects/tracks";
 import { explainMoment } from "page/player/timeline/footage";
 import { countClasses } from "page/player/timeline/timelineEvents";
 import { canBeAnalysed, cutToFootage, sumMissed } from "page/player/timeline/unanalysed";
@@ -68,8 +68,10 @@ test("a box moves between near pictures, and is not guessed between far ones", (
   assert.equal(sightAt(track([0, 0], [20_000, 0]), 10_000)?.box[0], 0);
 });
 
-test("live video has the newest box, unless that is stale or parked", () => {
-  assert.equal(liveSight(track([0, 0], [2000, 0.5]), 5000)?.at, 2000);
-  assert.equal(liveSight(track([0, 0], [2000, 0.5]), 10_001), undefined);
-  assert.equal(liveSight(track([0, 0], [30_000, 0]), 33_000), undefined);
+test("live video has the newest box, unless that is stale, or its object has left or is parked", () => {
+  const times = (now: number, ...tracks: object[]) => liveSights(tracks, now).map(({ at }) => at);
+  assert.deepEqual(times(5000, track([0, 0], [2000, 0.5])), [2000]);
+  assert.deepEqual(times(10_001, track([0, 0], [2000, 0.5])), []);
+  assert.deepEqual(times(6000, track([2000, 0]), track([5000, 0])), [5000]);
+  assert.deepEqual(times(33_000, track([0, 0], [30_000, 0])), []);
 });

@@ -5,7 +5,7 @@ import { t } from "../../i18n";
 import { colourOf, nameOfClass } from "../timeline/timelineEvents";
 import { Player } from "../usePlayer";
 import { formatScore, hasEvent } from "./reasons";
-import { liveSight, sightAt } from "./tracks";
+import { liveSights, sightAt } from "./tracks";
 import { Details, SAME_PICTURE_MS, pictureAt } from "./useAnalysisDetails";
 import "./objects.css";
 
@@ -64,15 +64,16 @@ function CameraBoxes({ player, details, index }: { player: Player; details: Deta
   );
 }
 
-/** Analysis is some seconds behind, so each box says how old it is. */
+/** Analysis is some seconds behind, so the picture says how old its boxes are. */
 function LiveBoxes({ details, at }: { details: Details; at: number }) {
+  const sights = liveSights(details.tracks, at);
+  const ageS = Math.max(1, ...sights.map((each) => Math.round((at - each.at) / 1000)));
   return (
     <>
-      {details.tracks.map((track) => {
-        const sight = liveSight(track, at);
-        const age = sight && t("{0} s ago", Math.max(1, Math.round((at - sight.at) / 1000)));
-        return sight && <Outline key={track.id} {...sight} label={track.label} kind="late" age={age} />;
-      })}
+      {sights.map((each) => (
+        <Outline key={each.id} {...each} kind="late" />
+      ))}
+      {!!sights.length && <p class="box-age">{t("Boxes: {0} s ago", ageS)}</p>}
     </>
   );
 }
@@ -118,9 +119,9 @@ function placeOf(box: number[]) {
   return { left, top, width, height };
 }
 
-type OutlineProps = { box: number[]; label: string; score: number; kind: "chosen" | "event" | "silent" | "late"; number?: number; age?: string };
+type OutlineProps = { box: number[]; label: string; score: number; kind: "chosen" | "event" | "silent" | "late"; number?: number };
 
-function Outline({ box, label, score, kind, number, age }: OutlineProps) {
+function Outline({ box, label, score, kind, number }: OutlineProps) {
   const [x = 0, y = 0, width = 0] = box;
   return (
     <div
@@ -132,7 +133,7 @@ function Outline({ box, label, score, kind, number, age }: OutlineProps) {
       <span class={x + width / 2 > 0.7 ? "at-right" : ""}>
         {number && `${number} · `}
         <span>{nameOfClass(label)} </span>
-        {age ?? formatScore(score)}
+        {kind !== "late" && formatScore(score)}
       </span>
     </div>
   );

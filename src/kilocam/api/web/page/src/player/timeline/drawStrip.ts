@@ -1,7 +1,7 @@
 // Paints the strip: a lane for each camera with footage, gaps, events and hits, and times below.
 import { Footage, Gap, Span } from "../../api";
 import { formatClock, formatDate, formatMinute, fullSteps, midnight } from "../../format";
-import { HAS_12_HOURS } from "../../i18n";
+import { HAS_12_HOURS, t } from "../../i18n";
 import { Period } from "../address";
 import { causeOf, isErased, isExpired, isFault } from "./footage";
 import { ListedEvent, Mark, colourOf } from "./timelineEvents";
@@ -9,7 +9,8 @@ import { Unanalysed } from "./unanalysed";
 import { shareOf } from "./useShownPeriod";
 
 const STEPS_S = [1, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 10_800, 21_600, 43_200, 86_400];
-const LABEL_PX = HAS_12_HOURS ? 84 : 70;
+const LABEL_PX = 70;
+const SECONDS_LABEL_PX = HAS_12_HOURS ? 84 : LABEL_PX;
 const AXIS_PX = 20;
 const HEAD_PX = 10; // above each bar, for the pins of hits
 const MARK_PX = 5;
@@ -48,6 +49,8 @@ export function drawStrip(canvas: HTMLCanvasElement, shown: Period, lanes: Lane[
     if (footage) drawFootage(painter, footage);
     drawUnanalysed(painter, unanalysed);
     drawMarks(painter, marks, hits ? 0.4 : 1);
+    for (const { from, to } of unanalysed)
+      drawLabel(painter, t("Not analysed"), Math.max(0, painter.x(from)), Math.min(width, painter.x(to)));
     if (footage) drawErased(painter, footage.gaps.filter(isErased));
     drawHits(painter, hits ?? []);
     context.translate(0, height);
@@ -96,19 +99,24 @@ function drawErased(painter: Painter, gaps: Gap[]): void {
 
 function drawGaps(painter: Painter, gaps: Gap[], colourName: string): void {
   if (!gaps.length) return;
-  const { context, height, colour } = painter;
+  const { context, colour } = painter;
   fillSpans(painter, gaps, stripes(context, colour(colourName), 45));
   for (const gap of gaps) {
     const [left, right] = edgesOf(painter, gap);
     context.fillStyle = colour(colourName); // above the bar, where no marks cover a short gap
     if (right > left) context.fillRect(left, -3, Math.max(3, right - left), 3);
-    const needed = context.measureText(causeOf(gap)).width + 10;
-    if (right - left < needed + 8) continue;
-    context.fillStyle = colour("panel");
-    context.fillRect((left + right - needed) / 2, height / 2 - 7, needed, 14);
-    context.fillStyle = colour("text");
-    context.fillText(causeOf(gap), (left + right) / 2, height / 2 + 4);
+    drawLabel(painter, causeOf(gap), left, right);
   }
+}
+
+/** Only where it fits. */
+function drawLabel({ context, height, colour }: Painter, text: string, left: number, right: number): void {
+  const needed = context.measureText(text).width + 10;
+  if (right - left < needed + 8) return;
+  context.fillStyle = colour("panel");
+  context.fillRect((left + right - needed) / 2, height / 2 - 7, needed, 14);
+  context.fillStyle = colour("text");
+  context.fillText(text, (left + right) / 2, height / 2 + 4);
 }
 
 /** Each colour has a row, so a parked car hides nobody. A mark is as high as its events are many. */
@@ -154,8 +162,8 @@ function stripes(context: CanvasRenderingContext2D, colour: string, degrees: num
 }
 
 function drawTimes({ context, width, x, colour }: Painter, { from, to }: Period): void {
-  const least = ((to - from) / width) * LABEL_PX;
-  const step = (STEPS_S.find((s) => s * 1000 >= least) ?? 2 * 86_400) * 1000;
+  const fits = (stepS: number) => (stepS * 1000 * width) / (to - from) >= (stepS < 60 ? SECONDS_LABEL_PX : LABEL_PX);
+  const step = (STEPS_S.find(fits) ?? 2 * 86_400) * 1000;
   context.fillStyle = colour("dim");
   for (const time of fullSteps(from, to, step)) {
     context.fillRect(x(time), 0, 1, 4);
