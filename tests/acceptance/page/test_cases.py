@@ -111,7 +111,7 @@ def test_viewer_cannot_open_saved_but_tries_an_alert_before_saving_it(join, syst
     messages = f"{system.url}/v1/notifications"
     eventually(tom.page, lambda: tom.page.request.get(messages).json().get("items"))
     tom.page.reload()
-    tom.wait("document.querySelector('.alert-picture img')?.naturalWidth")
+    tom.wait("document.querySelector('[data-testid=notification] img')?.naturalWidth")
     tom.check("alerts")
     assert tom.page.evaluate(WIDER) == []
     tom.click("Mark all as seen", "More for Parcels", "Pause for a day")

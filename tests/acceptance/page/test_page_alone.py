@@ -8,7 +8,12 @@ from urllib.parse import unquote
 
 import pytest
 from playwright.sync_api import Browser, Page, Request, Route, expect
-from tests.acceptance.page.screen import CUT_NAMES, assert_pictures_come_first, choose
+from tests.acceptance.page.screen import (
+    CUT_NAMES,
+    assert_pictures_come_first,
+    choose,
+    hold_requests,
+)
 
 from kilocam.api.web import page_directory
 
@@ -427,15 +432,16 @@ def test_messages_of_hits_absences_and_problems_say_what_happened(opened: Open) 
         "Person · Went out at Shop door · Loading bay": {"label": "person", "detail": crossing},
         "Nothing of this kind happened since": {"detail": {"absence": "nothing", "since": at}},
         "Could not see": {"detail": {"absence": "blind", "since": at}},
-        "Resolved: An output fails · kafka": {
-            "problem_kind": "output_failing",
-            "is_over": True,
-            "label": "kafka",
-            "camera": "",
-        },
     }
     common = {"at": at, "camera": "gate", "label": "", "event_id": "", "count": 1}
     items = [common | each | {"id": number} for number, each in enumerate(messages.values())]
+    closed = {
+        "problem_kind": "output_failing",
+        "label": "kafka",
+        "camera": "",
+        "acknowledged": True,
+    }
+    items.append(common | closed | {"id": 9, "ended": "2026-12-19T09:07:00Z"})
     rules = {"items": [{"name": "door", "title": "Shop door", "kind": "line"}]}
     page = opened(
         "UTC",
@@ -446,6 +452,21 @@ def test_messages_of_hits_absences_and_problems_say_what_happened(opened: Open) 
         notifications={"items": items},
         **{"cameras/gate/rules": rules},
     )
-    links = page.get_by_test_id("notification").get_by_role("link")
-    expect(links).to_contain_text(list(messages))
-    expect(links.last).to_have_attribute("href", "#/health")
+    shown = page.get_by_test_id("notification")
+    expect(shown).to_contain_text(list(messages))
+    expect(page.locator(".top-bar .badge")).to_have_text(["3"])
+    page.get_by_role("link", name="System").click()
+    expect(shown).to_have_text([re.compile("An output fails · kafka.*09:00 · Resolved: 09:07")])
+    expect(shown.get_by_role("link")).to_have_attribute("href", "#/health")
+
+
+@pytest.mark.parametrize("place", ["notifications", "health", "operations"])
+def test_view_that_loads_does_not_look_empty(opened: Open, place: str) -> None:
+    page = opened("UTC", "UTC", "#/", session=ADMIN, health={"count": 1, "state": "problems"})
+    expect(page.get_by_test_id("health-status")).to_have_text("Needs attention")
+    held = hold_requests(page, f"**/v1/{place.removesuffix('s')}*")
+    page.goto(f"{SITE}/#/{place}")
+    expect(page.get_by_role("main")).to_contain_text("Loading…")
+    expect(page.get_by_role("main")).not_to_contain_text("Checking…")
+    for each in held:
+        each.abort()

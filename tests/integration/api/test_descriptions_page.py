@@ -37,7 +37,7 @@ async def test_message_comes_first_and_its_description_follows(api, server):  # 
             page.get_by_test_id("notification").get_by_role("link").click()
             expect(page.get_by_test_id("opened-incident")).to_contain_text(READING["text"])
             page.go_back()
-            expect(page.get_by_test_id("notification")).to_contain_text("A model's reading")
+            expect(page.get_by_test_id("notification")).to_contain_text(READING["title"])
             owner.check("described-message")
 
     async with serving(api.application.app) as url:

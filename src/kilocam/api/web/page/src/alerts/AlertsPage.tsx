@@ -15,6 +15,7 @@ import { MODES, classOf, useSentence } from "./parts";
 import { describeObstacle, putAgain, removeAlert } from "./AlertForm";
 import { MutedCameras, SWITCHES_EVERY_MS } from "./MutedCameras";
 import { NotificationOut, NotificationRuleOut } from "../operations";
+import { PHONE, useMedia } from "../ui/useMedia";
 import { SavedSearches } from "./SavedSearches";
 import { Trouble } from "../ui/Form";
 import { Loaded, useLoad } from "../ui/useLoad";
@@ -27,22 +28,18 @@ const PAUSES: [number, string][] = [
   [168, t("Pause for a week")],
 ];
 
-export const AlertsPage = ({ inbox }: { inbox: Loaded<NotificationOut[]> }) => (
-  <section class="column halves alerts-view">
-    <Inbox inbox={inbox} />
-    <MyAlerts newest={inbox.data?.[0]} />
-  </section>
-);
-
-function MyAlerts({ newest }: { newest?: NotificationOut }) {
-  const { session, isFirst } = useShared();
-  const { data, trouble, reload } = useLoad(() => api("list_notification_rules", {}), [newest?.id, newest?.count], SWITCHES_EVERY_MS);
+export function AlertsPage({ inbox }: { inbox: Loaded<NotificationOut[]> }) {
+  const { session } = useShared();
+  const isPhone = useMedia(PHONE);
+  const newest = inbox.data?.[0];
+  const alerts = useLoad(() => api("list_notification_rules", {}), [newest?.id, newest?.count], SWITCHES_EVERY_MS);
+  const { data, reload } = alerts;
   const add = () => openAlert({ alert: { classes: ["person"] } }, reload);
   useEffect(() => openWaitingAlert(reload), []);
   return (
-    <div class="form">
+    <section class="column alerts-view">
       <div class="bar">
-        <h2 class="spread">{t("My alerts")}</h2>
+        <h1 class={isPhone ? "visually-hidden" : "spread"}>{t("Alerts")}</h1>
         <span class="choice" role="group" aria-label={t("Mode")}>
           {MODES.map(([mode, text]) => (
             <button
@@ -57,6 +54,18 @@ function MyAlerts({ newest }: { newest?: NotificationOut }) {
         </span>
         {mayOpenAlert(session) && <IconButton class="main" icon={icons.Plus} label={t("New alert")} onClick={add} showLabel />}
       </div>
+      <Inbox inbox={inbox} />
+      <MyAlerts {...alerts} />
+    </section>
+  );
+}
+
+function MyAlerts({ data, trouble, reload }: Loaded<{ items: NotificationRuleOut[] }>) {
+  const { session, isFirst } = useShared();
+  return (
+    <div class="form">
+      <h2>{t("My alerts")}</h2>
+      {!data && !trouble && <p class="dim">{t("Loading…")}</p>}
       <Trouble text={trouble} />
       {!session.user && (
         <p class="dim">
