@@ -268,7 +268,6 @@ def assert_no_gap(home, began):
     wait_until(partial(home.has_footage_after, end := now()), 60, "later footage")
     for found in home.footage(began, end):
         assert (found["gaps"], len(found["ranges"])) == ([], 1), found
-        print("COVERAGE", found["coverage"])
 
 
 def read_log(owner):
