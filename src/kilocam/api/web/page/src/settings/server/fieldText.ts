@@ -10,7 +10,8 @@ export function textOf(field: Shape & { value: unknown }): string {
   if (kind === "secret" || value === null || (value === 0 && key.endsWith(".port"))) return "";
   if (kind === "list") return (value as string[]).join("\n");
   if (kind === "table") return Object.entries(value as object).map((pair) => pair.join(" = ")).join("\n");
-  return isAddress(field) ? String(value).replace(ALL_NETWORKS, "") : String(value);
+  const text = String(value);
+  return isAddress(field) && text.startsWith(ALL_NETWORKS) ? text.slice(ALL_NETWORKS.length) : text;
 }
 
 /** null restores the default. What is no number stays text, so that the server names the mistake. */
