@@ -49,7 +49,7 @@ def test_day_shows_unusual_events_counts_and_gaps(phone: Page, system: RunningSy
 
     phone.route("**/v1/digest*", answer)
     phone.goto(f"{system.url}/#/day/2026-12-18")
-    expect(phone.get_by_role("heading", name="Friday, December 18, 2026")).to_be_visible()
+    expect(phone.get_by_role("heading", name="Friday, 18 December 2026")).to_be_visible()
     shown = phone.get_by_test_id("digest")
     expect(shown).to_contain_text("No cars at gate in the morning, usually about 40")
     expect(shown.locator("a.chip")).to_have_text(["1,398 cars", "2 bears"])
@@ -58,10 +58,10 @@ def test_day_shows_unusual_events_counts_and_gaps(phone: Page, system: RunningSy
     expect(phone.get_by_test_id("event").locator("b")).to_have_text("bear")
     assert phone.evaluate(WIDER) == []
     phone.get_by_role("button", name="The day before").click()
-    expect(phone.get_by_role("heading", name="Thursday, December 17, 2026")).to_be_visible()
+    expect(phone.get_by_role("heading", name="Thursday, 17 December 2026")).to_be_visible()
     eventually(phone, lambda: len(asked) == 2)
     phone.get_by_role("button", name="The day after").click()
-    expect(phone.get_by_role("heading", name="Friday, December 18, 2026")).to_be_visible()
+    expect(phone.get_by_role("heading", name="Friday, 18 December 2026")).to_be_visible()
     # The heading follows the address at once, the question after it.
     eventually(phone, lambda: asked == ["?day=2026-12-18", "?day=2026-12-17", "?day=2026-12-18"])
 

@@ -22,6 +22,7 @@ from testlib.page_user import (
 from testlib.postgres import open_directory
 from testlib.recorder_harness import wait_until
 from testlib.requirements import find_chromium
+from tests.acceptance.page.screen import open_tool
 
 from kilocam.analysis import cache_directory
 from kilocam.api.web import page_directory
@@ -171,9 +172,11 @@ def ask_for_notifications(owner):
     owner.page.get_by_test_id("tile-front-door").click()
     owner.sees("Rules")
     owner.wait_playing(1)
-    owner.click("Add a rule", "Zone")
+    open_tool(owner.page, "Add a rule")
+    owner.click("Zone")
     owner.page.keyboard.press("Escape")  # ends the drawing, not the view
-    owner.click("Add a rule", "Zone")
+    open_tool(owner.page, "Add a rule")
+    owner.click("Zone")
     picture = owner.page.get_by_test_id("rules-over")
     box = picture.bounding_box()
     for x, y in ((0.3, 0.2), (0.75, 0.25), (0.75, 0.8), (0.3, 0.6)):

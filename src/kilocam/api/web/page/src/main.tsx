@@ -87,7 +87,7 @@ function SignedIn({ route, fleet }: { route: Route; fleet: CameraListState }) {
   useVisitRecord(session);
   const isPerson = !!session.user && !session.live_only;
   const inbox = useLoad(
-    async () => (isPerson ? (await api("list_notifications", {})).items : []),
+    async () => (isPerson ? (await api("list_notifications", { about: "visitors" })).items : []),
     [],
     isPerson ? INBOX_MS : 0,
   );

@@ -9,14 +9,15 @@ import { findSubscription, turnPushOff, turnPushOn } from "../notifications/push
 import { formatWhen } from "../format";
 import { IconButton } from "../ui/IconButton";
 import { Inbox } from "../notifications/Inbox";
-import { isOperator, useCameraName, useShared } from "../session";
+import { useCameraName, useShared } from "../session";
 import { Menu } from "../ui/Menu";
-import { MODES, classOf, useSentence } from "./parts";
+import { classOf, useSentence } from "./parts";
 import { describeObstacle, putAgain, removeAlert } from "./AlertForm";
 import { MutedCameras, SWITCHES_EVERY_MS } from "./MutedCameras";
 import { NotificationOut, NotificationRuleOut } from "../operations";
 import { PHONE, useMedia } from "../ui/useMedia";
 import { SavedSearches } from "./SavedSearches";
+import { ModeSwitch } from "./ModeSwitch";
 import { Trouble } from "../ui/Form";
 import { Loaded, useLoad } from "../ui/useLoad";
 import { mayOpenAlert, openAlert, openWaitingAlert } from "./openAlert";
@@ -40,18 +41,7 @@ export function AlertsPage({ inbox }: { inbox: Loaded<NotificationOut[]> }) {
     <section class="column alerts-view">
       <div class="bar">
         <h1 class={isPhone ? "visually-hidden" : "spread"}>{t("Alerts")}</h1>
-        <span class="choice" role="group" aria-label={t("Mode")}>
-          {MODES.map(([mode, text]) => (
-            <button
-              key={mode}
-              aria-pressed={data?.mode === mode}
-              disabled={!isOperator(session)}
-              onClick={attempt(() => api("set_mode", { mode: mode as "home" | "away" }).then(reload))}
-            >
-              {text}
-            </button>
-          ))}
-        </span>
+        <ModeSwitch present={data?.mode} onSet={reload} />
         {mayOpenAlert(session) && <IconButton class="main" icon={icons.Plus} label={t("New alert")} onClick={add} showLabel />}
       </div>
       <Inbox inbox={inbox} />

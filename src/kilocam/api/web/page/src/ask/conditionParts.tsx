@@ -5,7 +5,7 @@ import { COLOURS } from "../events/EventCard";
 import { Condition, Plan } from "../operations";
 import type { Part } from "./planParts";
 import { className } from "../ui/classes";
-import { formatSeconds, listed } from "../format";
+import { formatSeconds, formatTimeOfDay, listed } from "../format";
 import { optionsOf, useDrawnRules, useWatched } from "../alerts/places";
 import { useShared } from "../session";
 import { t } from "../i18n";
@@ -92,7 +92,7 @@ const ABSENCE: Part = {
   label: t("Absence"),
   describe: ({ further }) => {
     const { by, since = "00:00", for_s: seconds } = further?.absence ?? {};
-    return by ? t("not seen from {0} to {1}", since, by) : seconds ? t("not seen for {0}", formatSeconds(seconds)) : "";
+    return by ? t("not seen from {0} to {1}", formatTimeOfDay(since), formatTimeOfDay(by)) : seconds ? t("not seen for {0}", formatSeconds(seconds)) : "";
   },
   Fields: ({ plan }) => {
     const { by, since = "00:00", for_s: seconds } = plan.further?.absence ?? {};

@@ -12,11 +12,11 @@ import { classFamily, classIcon, countClass } from "../ui/classes";
 import { formatDay, formatMinute } from "../format";
 import { useCameraName } from "../session";
 import { useLoad } from "../ui/useLoad";
-import { language, t } from "../i18n";
+import { language, locale, t } from "../i18n";
 import "./day.css";
 
 const named = (day: string): string =>
-  new Date(Date.parse(day)).toLocaleDateString(language, {
+  new Date(Date.parse(day)).toLocaleDateString(locale, {
     timeZone: "UTC", // a day has no time
     weekday: "long",
     day: "numeric",

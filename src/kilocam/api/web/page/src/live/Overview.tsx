@@ -2,17 +2,16 @@
 import { useEffect, useState } from "preact/hooks";
 import { ChevronRight } from "lucide-preact";
 import { Incidents } from "../review/Incidents";
-import { MODES } from "../alerts/parts";
+import { ModeSwitch } from "../alerts/ModeSwitch";
 import { NO_FILTERS } from "../review/filters";
 import { Notes } from "../review/Notes";
 import { SessionOut } from "../operations";
 import { Trouble } from "../ui/Form";
 import { api } from "../api";
-import { attempt } from "../ui/Dialog";
 import { cardsOf, useIncidents } from "../review/useIncidents";
 import { formatCount } from "../review/UnseenBadge";
 import { formatWhen, midnight } from "../format";
-import { isOperator, useShared } from "../session";
+import { useShared } from "../session";
 import { lastVisit } from "../ask/lastVisit";
 import { t } from "../i18n";
 import { useLoad } from "../ui/useLoad";
@@ -24,29 +23,11 @@ const MODE_EVERY_MS = 30_000;
 const MAX_SHOWN = 8;
 
 export function Overview() {
-  return (
-    <div class="overview">
-      <ModeSwitch />
-      <SinceLastLook />
-    </div>
-  );
-}
-
-function ModeSwitch() {
-  const { session } = useShared();
   const { data, reload } = useLoad(() => api("list_notification_rules", {}), [], MODE_EVERY_MS);
   return (
-    <div class="choice" role="group" aria-label={t("Mode")}>
-      {MODES.map(([mode, text]) => (
-        <button
-          key={mode}
-          aria-pressed={data?.mode === mode}
-          disabled={!isOperator(session)}
-          onClick={attempt(() => api("set_mode", { mode: mode as "home" | "away" }).then(reload))}
-        >
-          {text}
-        </button>
-      ))}
+    <div class="overview">
+      <ModeSwitch present={data?.mode} onSet={reload} />
+      <SinceLastLook />
     </div>
   );
 }

@@ -18,7 +18,7 @@ const DAY_MS = 86_400_000;
 type Recent = EventOut & { alert?: string };
 
 async function loadAlerts(cameras: Set<string>): Promise<Recent[]> {
-  const unseen = (await api("list_notifications", { limit: 20 })).items
+  const unseen = (await api("list_notifications", { limit: 20, about: "visitors" })).items
     .filter((each) => each.event_id && !each.acknowledged && cameras.has(each.camera))
     .slice(0, MAX_ALERTS);
   const events = await Promise.allSettled(unseen.map((each) => api("get_event", { id: each.event_id })));

@@ -5,14 +5,14 @@ import { Filters, scopeOf } from "./filters";
 import { IconButton } from "../ui/IconButton";
 import { api } from "../api";
 import { formatDay } from "../format";
-import { language, t } from "../i18n";
+import { locale, t } from "../i18n";
 import { useLoad } from "../ui/useLoad";
 
 const STEPS: Record<string, number> = { ArrowLeft: -1, ArrowRight: 1, ArrowUp: -7, ArrowDown: 7 };
 const WEEK = [1, 2, 3, 4, 5, 6, 7].map((day) => `2024-01-0${day}`); // Monday to Sunday
 
 const nameOf = (day: string, parts: Intl.DateTimeFormatOptions) =>
-  new Date(day).toLocaleDateString(language, { ...parts, timeZone: "UTC" });
+  new Date(day).toLocaleDateString(locale, { ...parts, timeZone: "UTC" });
 
 /** The days of the month that lies `offset` months after a day. */
 function daysOfMonth(day: string, offset: number): string[] {
