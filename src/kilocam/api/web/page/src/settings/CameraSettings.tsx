@@ -1,6 +1,6 @@
 // All cameras: add, find, change and import them.
 import { useEffect, useState } from "preact/hooks";
-import { ArrowDownUp, Cctv, FileDown, FileInput, FileUp, Pencil, Plus } from "lucide-preact";
+import { Cctv, FileDown, FileInput, FileUp, Pencil, Plus } from "lucide-preact";
 import { addCamera } from "./AddCamera";
 import { api, urlOf } from "../api";
 import { CameraOut } from "../operations";
@@ -65,7 +65,7 @@ export function CameraSettings() {
             setQuery({ find: currentTarget.value });
           }}
         />
-        <Menu label={t("Import and export")} icon={ArrowDownUp}>
+        <Menu label={t("Import and export")}>
           <IconButton icon={FileInput} label={t("Come from Frigate")} onClick={() => importFrigate()} showLabel />
           <IconButton icon={FileUp} label={t("Import a list")} onClick={importCameras} showLabel />
           <IconButton icon={FileDown} label={t("Export the list")} href={urlOf("export_cameras", {})} showLabel />

@@ -2,12 +2,13 @@
 import { ChevronRight } from "lucide-preact";
 import { useState } from "preact/hooks";
 import { api } from "../../api";
-import { Pending, Trouble } from "../../ui/Form";
+import { Pending, Trouble, labelsOf } from "../../ui/Form";
+import { SettingField } from "../../operations";
 import { SettingsForm } from "./SettingsForm";
 import { FORMS, FormName } from "./words";
 import { textOf } from "./fieldText";
 import { useLoad } from "../../ui/useLoad";
-import { t } from "../../i18n";
+import { LANGUAGES, t } from "../../i18n";
 import "./server.css";
 
 const APPLYING_MS = 1000;
@@ -20,6 +21,9 @@ const useForms = () =>
     (loaded) => (!loaded || loaded.is_applying ? APPLYING_MS : 0),
   );
 
+const summarise = (field: SettingField): string =>
+  labelsOf(textOf(field).split("\n"), field.key === "site.language" ? Object.entries(LANGUAGES) : []).join(", ") || t("Off");
+
 export function ServerSettings() {
   const { data, trouble } = useForms();
   if (!data) return <Pending trouble={trouble} />;
@@ -29,8 +33,10 @@ export function ServerSettings() {
         <li key={name}>
           <a href={`#/settings/${name}`}>
             <Icon aria-hidden="true" />
-            <b>{title}</b>
-            <small>{textOf(data.items.find(({ key }) => key === summary)!).replaceAll("\n", ", ") || t("Off")}</small>
+            <span class="row-text">
+              <b>{title}</b>
+              <small>{summarise(data.items.find(({ key }) => key === summary)!)}</small>
+            </span>
             <ChevronRight aria-hidden="true" />
           </a>
         </li>

@@ -8,16 +8,11 @@ import { FORMS, FormName, USUAL, VERDICTS } from "./words";
 import { FromFile } from "../FromFile";
 import { textOf, valueOf } from "./fieldText";
 import { useLoad } from "../../ui/useLoad";
-import { t } from "../../i18n";
+import { LANGUAGES, t } from "../../i18n";
 
 const ON_OFF: Option[] = [
   ["true", t("On")],
   ["false", t("Off")],
-];
-const LANGUAGES: Option[] = [
-  ["en", "English"],
-  ["de", "Deutsch"],
-  ["es", "Español"],
 ];
 const BUILT_IN_DETECTOR = /^(yolox|ssdlite)-/;
 const REMOVE = "remove ";
@@ -86,7 +81,7 @@ function SettingEntry({ field, fields, isShared }: EntryProps) {
   if (key === "llm.model" && !isLocked) return <LanguageModelField {...{ props, fields }} />;
   if (key === "analysis.detector" && !isLocked) return <DetectorField props={props} />;
   const listed = choices.map((each): Option => [each, each || t("Default")]);
-  const options = kind === "switch" ? ON_OFF : key === "site.language" ? LANGUAGES : listed;
+  const options = kind === "switch" ? ON_OFF : key === "site.language" ? Object.entries(LANGUAGES) : listed;
   const type = { secret: "password", list: "lines", table: "lines" }[kind as string];
   return (
     <>

@@ -37,7 +37,7 @@ export const FORMS: Record<FormName, FormWords> = {
     gap: t("Switching the object store on or off stops the recording for some seconds."),
   },
   detector: { title: t("Detector"), Icon: icons.ScanEye, about: t("The model that finds objects, and the device on which it runs."), summary: "analysis.detector" },
-  speech: { title: t("Speech"), Icon: icons.Speech, about: t("Kilocam writes down what is said near cameras with a microphone."), summary: "site.language" },
+  speech: { title: t("Speech recognition"), Icon: icons.Speech, about: t("Kilocam writes down what is said near cameras with a microphone."), summary: "site.language" },
   address: { title: t("Public address"), Icon: icons.Globe, about: t("Links in messages and mails lead to it."), summary: "http.public_url" },
   oidc: { title: "OpenID", Icon: icons.Fingerprint, about: t("Users sign in at your provider. Accounts with a password keep working."), summary: "oidc.issuer" },
 };
