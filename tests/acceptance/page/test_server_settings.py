@@ -83,28 +83,16 @@ def scripted_model():
         yield server.base_url
 
 
-@pytest.fixture(
-    params=[
-        pytest.param(scripted_model, id="scripted"),
-        pytest.param(
-            llama_server, id="llama.cpp", marks=[pytest.mark.full, pytest.mark.needs("llama.cpp")]
-        ),
-    ]
-)
-def model_url(request):
-    with request.param() as url:
-        yield url
-
-
 class Home:
-    def __init__(self, folder, stack):
+    def __init__(self, folder, stack, options):
+        self._options = options
         self.data, self.second = folder / "data", folder / "second disk"
         self._folder, self._stack, self.port = folder, stack, free_port()
 
     def start(self):
         self.running = self._stack.enter_context(ExitStack())
         arguments = ["up", "--data", str(self.data), "--http", f"127.0.0.1:{self.port}"]
-        up = KilocamProcess(arguments, self._folder / "up.log")
+        up = KilocamProcess([*arguments, *self._options], self._folder / "up.log")
         self.running.callback(up.stop)
         url, token = up.wait_line(r"^ready (\S+)"), (self.data / "admin-token").read_text().strip()
         self.api = self.running.enter_context(Client(url, token))
@@ -123,7 +111,16 @@ class Home:
 
 
 @pytest.mark.timeout(1200)
-def test_home_needs_no_settings_file(chromium, model_url, monkeypatch):
+@pytest.mark.parametrize(
+    ("model", "options"),
+    [
+        pytest.param(scripted_model, ["--roles", "recorder,control,api"], id="without analysis"),
+        pytest.param(
+            llama_server, [], id="whole", marks=[pytest.mark.full, pytest.mark.needs("llama.cpp")]
+        ),
+    ],
+)
+def test_home_needs_no_settings_file(chromium, model, options, monkeypatch):
     # Analysis would take all free CPU time from the browser.
     monkeypatch.setenv("KILOCAM_ANALYSIS__EFFORT", "minimal")
     faults = []
@@ -131,7 +128,7 @@ def test_home_needs_no_settings_file(chromium, model_url, monkeypatch):
         pattern = PatternSpec(width=320, height=180, fps=5, seconds=10)
         group = CameraGroup(count=len(CAMERAS), source=pattern)
         cameras = stack.enter_context(simulated_cameras([group], folder))
-        home = Home(folder, stack)
+        home = Home(folder, stack, options)
         context = stack.enter_context(chromium.new_context(viewport=SIZES["desktop"]))
         owner = Person(context, "desktop", faults)
         owner.page.goto(home.start())
@@ -142,7 +139,7 @@ def test_home_needs_no_settings_file(chromium, model_url, monkeypatch):
         owner.click("Finish", "Settings")
         began, before = now(), home.pids()
 
-        connect_model(owner, model_url)
+        connect_model(owner, stack.enter_context(model()))
         wait_until(lambda: home.pids()["api-0"] not in (None, before["api-0"]), 60, "its status")
         assert {name for name, pid in home.pids().items() if before.get(name) != pid} == {"api-0"}
         set_up_mail(owner, *stack.enter_context(mail_server()))

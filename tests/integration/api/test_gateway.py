@@ -233,6 +233,7 @@ async def test_sign_in_link_works_once(gateway: GatewayFixture) -> None:
         "all_cameras": True,
         "operated": [],
         "live_only": False,
+        "manages_installation": False,
         "version": __version__,
     }
     assert after.status_code == 401

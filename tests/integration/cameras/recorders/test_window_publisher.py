@@ -258,13 +258,13 @@ async def test_unreadable_footage_does_not_stop_the_publisher(
     async with Bus(server.target, SCHEMAS, name=RECORDER) as bus:
         recording = Recording(tmp_path, bus)
         recording.window()
-        recording.feed._paths = [tmp_path / "footage" / "log-version"]  # a file, not a directory
+        recording.feed.paths = [tmp_path / "footage" / "log-version"]  # a file, not a directory
         async with recording.fed() as running:
             async with asyncio.timeout(60):
                 while "new footage is analysed later" not in caplog.text:
                     await asyncio.sleep(0.05)
             assert not running.done()
-            recording.feed._paths = recording.paths
+            recording.feed.paths = recording.paths
             assert sorted(set(await announced(bus, 1))) == recording.windows
 
 
