@@ -12,7 +12,7 @@ from testlib.recorder_harness import simulated_cameras
 from tests.acceptance.page.shared_system import RunningSystem
 
 from kilocam.cameras.simulate import CameraGroup
-from kilocam.core import format_time
+from kilocam.core import format_time, parse_time
 from kilocam.fleet import CameraInput
 
 pytestmark = pytest.mark.timeout(400)
@@ -114,6 +114,12 @@ def wait_recorded(browser: Browser, camera: str, seconds: int) -> tuple[int, str
 
     found = wait_for(recorded, f"{seconds} s are recorded")
     assert found is not None
+    # The newest 3 s count as covered before they are stored, and a clip would end early.
+    path, end_us = f"/v1/cameras/{camera}/footage?{found[1]}", found[0] + 1_000_000 * seconds
+    wait_for(
+        lambda: any(parse_time(e["end"]) >= end_us for e in browser.run(GET % path)["ranges"]),
+        "its end is stored",
+    )
     return found
 
 
@@ -153,8 +159,8 @@ def test_incident_leads_from_review_to_the_timeline(
 def test_clip_shows_the_moment_after_a_seek(browser: Browser) -> None:
     _, span = wait_recorded(browser, "g711-loss", 6)
     first, later, length = browser.run(CLIP % f"/v1/cameras/g711-loss/clip.mp4?{span}")
-    assert (later - first) % LOOP == pytest.approx(4 * FPS, abs=1)
     assert length == pytest.approx(6, abs=0.2)
+    assert (later - first) % LOOP == pytest.approx(4 * FPS, abs=1)
 
 
 @pytest.mark.parametrize("browser", ["chromium"], indirect=True)
