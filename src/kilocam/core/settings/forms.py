@@ -117,13 +117,13 @@ def key_descriptions(model: type[BaseModel]) -> dict[str, str]:
 @cache
 def field_schemas() -> list[FieldSchema]:
     """The fields of all forms; reads source files."""
-    found = []
+    found, defaults = [], form_values(Settings.model_construct())
+    schemas = {name: section_model(name).model_json_schema() for name in FORM_SECTIONS}
     for key, form in form_keys().items():
         section, _, name = key.partition(".")
-        model = section_model(section)
-        schema = model.model_json_schema()["properties"][name]
+        schema = schemas[section]["properties"][name]
         types = {each.get("type") for each in schema.get("anyOf", [schema])}
-        if isinstance(form_values(Settings.model_construct())[key], str):
+        if isinstance(defaults[key], str):
             types.add("string")  # a duration is a number only inside
         kind: FieldKind = next((_KINDS[each] for each in _KINDS if each in types), "number")
         found.append(
@@ -131,7 +131,7 @@ def field_schemas() -> list[FieldSchema]:
                 key=key,
                 form=form,
                 kind=kind if key_field(key).repr else "secret",
-                description=key_descriptions(model)[name],
+                description=key_descriptions(section_model(section))[name],
                 choices=schema.get("enum", []),
             )
         )

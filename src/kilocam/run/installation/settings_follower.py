@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from kilocam.core import RetryDelay
 from kilocam.core.failures import TASK_FAILING, LastingFailure
+from kilocam.core.settings import Settings
 from kilocam.fleet.settings.stored_settings import SealedValues
 from kilocam.run.installation.installation import Installation
 from kilocam.run.supervisor.child_spec import ChildSpec
@@ -27,10 +28,7 @@ async def follow_settings(
     stored, checked = installation.stored_settings, SealedValues()
     left_out = LastingFailure(TASK_FAILING, "machines", "reading the settings", after_s=0)
 
-    async def run_with(values: SealedValues) -> str | None:
-        settings, problems = await asyncio.to_thread(stored.usable, values)
-        if problems and values is not checked:
-            return problems[0]
+    async def run_with(settings: Settings) -> str | None:
         stages = await asyncio.to_thread(stages_of, replace(installation, settings=settings))
         return await supervisor.replace(stages)
 
@@ -38,14 +36,20 @@ async def follow_settings(
         nonlocal checked
         state = await asyncio.to_thread(stored.read)
         if state.accepted != checked:
-            _, problems = await asyncio.to_thread(stored.usable, checked := state.accepted)
+            checked = state.accepted
+            _, problems = await asyncio.to_thread(stored.usable, checked)
             text = f"{'; '.join(problems)}; enter these settings again in the web UI"
             left_out.update(text if problems else "")
-        if state.on_trial is None or (failure := await run_with(state.on_trial)) is None:
+        if state.on_trial is None:
+            return
+        settings, problems = await asyncio.to_thread(stored.usable, state.on_trial)
+        failure = problems[0] if problems else await run_with(settings)
+        if failure is None:  # Kilocam stops; its next start repeats the trial
             return
         if failure := without_secrets(failure):
             _log.warning("a change of the settings is undone: %s", failure)
-            await run_with(checked)
+            settings, _ = await asyncio.to_thread(stored.usable, state.accepted)
+            await run_with(settings)
         await asyncio.to_thread(stored.end_trial, state.on_trial, failure)
 
     await RetryDelay(_log, _TASK, first_s=_EVERY_S, longest_s=10).repeat(follow, every_s=_EVERY_S)

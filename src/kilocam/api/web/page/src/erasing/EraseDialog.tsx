@@ -11,7 +11,7 @@ import { forgetConversations } from "../ask/conversation";
 import { reloadView, setQuery } from "../route";
 import { useShared } from "../session";
 import { closeDialog, openDialog, useFocusInDialog } from "../ui/Dialog";
-import { Field, Form, Trouble, Values } from "../ui/Form";
+import { Field, Form, Pending, Trouble, Values } from "../ui/Form";
 import { useLoad } from "../ui/useLoad";
 import { ErasedTime, ErasureReport, OutOfReach } from "./ErasureReport";
 import "./erasing.css";
@@ -57,7 +57,7 @@ function EraseDialog({ wanted }: { wanted: Wanted }) {
     reloadCameras();
   };
   if (result) return <Erased result={result} />;
-  if (!preview) return loaded.trouble ? <Trouble text={loaded.trouble} /> : <p class="dim">{t("Loading…")}</p>;
+  if (!preview) return <Pending trouble={loaded.trouble} />;
   const cancel = (
     <button type="button" onClick={closeDialog}>
       {t("Cancel")}

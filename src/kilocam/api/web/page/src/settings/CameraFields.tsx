@@ -41,7 +41,7 @@ export const LoginFields = ({ user, password }: Login) => (
   </>
 );
 
-const ON_OFF: Option[] = [
+export const ON_OFF: Option[] = [
   ["true", t("On")],
   ["false", t("Off")],
 ];

@@ -4,6 +4,7 @@ import {
   GroupsField,
   KeepField,
   LoginFields,
+  ON_OFF,
   OptionFields,
   choiceOf,
   keepOf,
@@ -36,10 +37,6 @@ const CLASSES: Option[] = [
   ["person,vehicle", t("People and vehicles")],
   ["person,vehicle,animal", t("People, vehicles and animals")],
   ["person,vehicle,cycle,animal,bag", t("All but unknown things")],
-];
-const ENABLED: Option[] = [
-  ["true", t("On")],
-  ["false", t("Off")],
 ];
 
 const textsOf = (camera: CameraOut): Record<string, string> => ({
@@ -184,7 +181,7 @@ function CameraForm({ cameras }: { cameras: CameraOut[] }) {
             initial={initial.keep}
             hint={t("Older footage is deleted, and undo does not bring it back.")}
           />
-          {hasAddress && <Field label={t("Recording")} {...choice("enabled", ENABLED)} />}
+          {hasAddress && <Field label={t("Recording")} {...choice("enabled", ON_OFF)} />}
         </>
       )}
       {single && !isFixed && (

@@ -6,14 +6,11 @@ import { Check, Field, Form, Option, Values } from "../../ui/Form";
 import { CheckOut, InstallationSettings, SettingField } from "../../operations";
 import { FORMS, FormName, USUAL, VERDICTS } from "./words";
 import { FromFile } from "../FromFile";
+import { ON_OFF } from "../CameraFields";
 import { textOf, valueOf } from "./fieldText";
 import { useLoad } from "../../ui/useLoad";
 import { LANGUAGES, t } from "../../i18n";
 
-const ON_OFF: Option[] = [
-  ["true", t("On")],
-  ["false", t("Off")],
-];
 const BUILT_IN_DETECTOR = /^(yolox|ssdlite)-/;
 const REMOVE = "remove ";
 
