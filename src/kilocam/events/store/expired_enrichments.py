@@ -42,7 +42,7 @@ _ALL = ""
 _QUERIES = {
     SPEECH: (),
     TEXT: _OF_PICTURES,
-    _ALL: ("delete_rule_hits", "delete_windows", "delete_sums"),
+    _ALL: ("delete_repeats", "delete_rule_hits", "delete_windows", "delete_sums"),
 }
 """What is deleted with the events of a class."""
 

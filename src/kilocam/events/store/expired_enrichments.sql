@@ -14,6 +14,16 @@ delete from contribution using gone
 where contribution.tenant = gone.tenant and event = gone.id
   and start >= $3::timestamptz - interval '1 hour' and start <= $5;
 
+-- name: delete_repeats
+-- Deletes some cameras' contributions of [$3, $4) that only confirm a parked thing or a sign, which
+-- may last for weeks. The first and the last one stay, so the event keeps its time.
+delete from contribution part using unnest($1::text[], $2::text[]) each (tenant, camera)
+where part.tenant = each.tenant and part.camera = each.camera and start >= $3 and start < $4
+    and coalesce(imported_at(each.tenant, each.camera, start) < $5, true) and last < $5
+    and (sense = 'seen' and still or sense = 'read')
+    and exists (select from event where event.tenant = part.tenant and id = part.event
+      and event.start < part.first and ends > part.last);
+
 -- name: delete_captions
 -- Takes the captions from the events of some cameras that began in [$3, $4). This is no news, so
 -- their place in the order of changes stays.

@@ -1,5 +1,7 @@
 """If no camera keeps a whole day, events and windows go with the oldest footage."""
 
+from dataclasses import replace
+
 import pytest
 from testlib.clock import FakeClock
 from testlib.sample_windows import GATE, NOW_US, T0, S, make_contribution, make_result
@@ -43,6 +45,18 @@ async def test_rows_wait_for_their_footage_and_a_lasting_event_stays_whole(env, 
         clock.advance(HOUR_US // 2)
         await events.run_once()
     assert await row_counts(env) == [0] * len(TABLES)
+
+
+async def test_parked_thing_keeps_its_time_but_not_its_expired_repeats(env, tmp_path):
+    for window in (0, 15, 30, 45, 280, 290):
+        seen = replace(make_contribution(0, window), still=window != 30)
+        await env.windows.write_all([make_result(window, seen)])
+    await retention(env, tmp_path, 60 * S, FakeClock(NOW_US)).run_once()
+    await env.windows.write_all([make_result(295, make_contribution(0, 295))])
+    async with env.control.all_tenants() as transaction:
+        left = await transaction.fetch("select start from contribution order by start")
+        assert await transaction.fetchval("select start from event") == T0
+    assert [(row["start"] - T0) // S for row in left] == [0, 60, 560, 580, 590]
 
 
 async def test_events_stay_if_another_camera_keeps_a_day(env, tmp_path):
