@@ -21,6 +21,7 @@ from kilocam.core.clock import SHIFT_VARIABLE, set_clock_shift
 from kilocam.core.compiled import COMPILED_VARIABLE
 from kilocam.core.data_dir import data_dir_error
 from kilocam.core.files import write_atomic
+from kilocam.core.machine.heap import ONE_HEAP
 from kilocam.core.machine.open_file_limit import raise_file_limit
 from kilocam.core.settings import Settings
 from kilocam.core.settings.forms import values_read_by
@@ -343,7 +344,8 @@ def _role(name: str, role: str, config: dict[str, object]) -> RoleChild:
         role=role,
         entry=f"kilocam.run.roles.{_MODULES.get(role, role)}:main",
         config=config,
-        env={name: os.environ[name] for name in _PASSED_ON if os.environ.get(name)},
+        env={name: os.environ[name] for name in _PASSED_ON if os.environ.get(name)}
+        | (ONE_HEAP if role == "api" else {}),
         limits=ChildTimeouts(boot_wait_s=boot_wait_s, stop_s=35.0 if role == "api" else 10.0),
     )
 

@@ -126,8 +126,9 @@ def stages(folder: Path, *beside: ChildSpec) -> list[list[ChildSpec]]:
 def test_children_get_the_folder_of_models(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("KILOCAM_CACHE", "/elsewhere")
     roles = [each for stage in stages(tmp_path) for each in stage if isinstance(each, RoleChild)]
-    knowing = {each.name for each in roles if each.env == {"KILOCAM_CACHE": "/elsewhere"}}
-    assert knowing >= {"analyst-0", "api-0"}
+    env = {each.name: each.env for each in roles}
+    assert env["analyst-0"] == {"KILOCAM_CACHE": "/elsewhere"}
+    assert env["api-0"] == {"KILOCAM_CACHE": "/elsewhere", "MALLOC_ARENA_MAX": "1"}
 
 
 def test_recorders_start_before_everything_else(tmp_path: Path) -> None:

@@ -14,6 +14,9 @@ _KEPT_BYTES, _MAX_HEAP_BLOCK_BYTES = 64 << 20, 16 << 20
 COMPACT_HEAP = {"GLIBC_TUNABLES": "glibc.malloc.tcache_count=0:glibc.malloc.mxfast=0"}
 """The environment of a process that runs networks. Each aligned tensor leaves small blocks beside
 it. In glibc's caches these keep freed tensors from merging, so that the heap grows by half."""
+ONE_HEAP = {"MALLOC_ARENA_MAX": "1"}
+"""The environment of a process whose threads decode and mux now and then. In a heap of its own,
+each would keep its largest buffers, so the process would grow for hours: mallopt(3)."""
 
 
 def keep_freed_memory() -> None:
