@@ -47,15 +47,14 @@ SMALL_DETECTION_S, LARGE_DETECTION_S = 0.011, 0.035
 second at 640x360 (`kilocam bench analyse`), and 19 at 1920x1080 (`bench.analysis_cost`)."""
 
 # Measured by `python -m bench.curve`.
-CAPACITY = {1.3: 600, 4.0: 300}
-"""By Mbit/s: quiet cameras of H.264 and 1920x1080 among which `MEASURED_CORES` still find visits.
-It is the same with sub streams."""
+CAPACITY, CAPACITY_MBITS = 238, 1.5
+"""Mostly quiet cameras of H.264 and 1920x1080 among which `MEASURED_CORES` still find visits."""
 
 # Measured with running cameras on a full machine: `python -m bench.capacity` has the small ones and
-# `bench.real_cameras` those of H.265, both with 3 % busy. The others are the curve's, and quieter.
+# `bench.real_cameras` the large ones, both with 3 % busy.
 MEASURED_CAMERAS = {
     ("h264", (640, 360)): 2000,
-    ("h264", (1920, 1080)): max(CAPACITY.values()),
+    ("h264", (1920, 1080)): 400,
     ("h265", (2560, 1440)): 200,
 }
 """By codec and size. The large ones also ran with sub streams."""

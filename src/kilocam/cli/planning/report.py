@@ -23,7 +23,7 @@ def plan_json(demand: Demand, hardware: Hardware, plan: Plan) -> dict[str, objec
         "read_bytes_per_s": demand.read_bytes_per_s,
         **asdict(plan),
         "warnings": _warnings(demand, plan),
-        "measured": _measured(demand),
+        "measured": _measured(),
         "derived": _derived(demand),
         "extrapolated": _extrapolated(demand, plan),
         "assumed": _assumed(demand),
@@ -44,7 +44,7 @@ def plan_text(demand: Demand, hardware: Hardware, plan: Plan) -> str:
     ]
     for heading, notes in (
         ("Mind", _warnings(demand, plan)),
-        ("Measured", _measured(demand)),
+        ("Measured", _measured()),
         ("Derived", _derived(demand)),
         ("Extrapolated", _extrapolated(demand, plan)),
         ("Assumed", _assumed(demand)),
@@ -142,13 +142,12 @@ def _warnings(demand: Demand, plan: Plan) -> list[str]:
     return notes
 
 
-def _measured(demand: Demand) -> list[str]:
-    """The capacity at the nearest bit rate, and why a plan has more cores than it suggests."""
-    mbits = min(costs.CAPACITY, key=lambda each: abs(each - demand.mbits))
+def _measured() -> list[str]:
+    """The capacity, and why a plan has more cores than it suggests."""
     return [
-        f"{costs.MEASURED_CORES} full cores still find visits among {costs.CAPACITY[mbits]} quiet "
-        f"cameras of H.264, 1920x1080 and {mbits:g} Mbit/s. The plan adds cores for busy cameras, "
-        "text, speech and peaks."
+        f"{costs.MEASURED_CORES} full cores still find visits among {costs.CAPACITY} mostly quiet "
+        f"cameras of H.264, 1920x1080 and {costs.CAPACITY_MBITS:g} Mbit/s. The plan adds cores for "
+        "busy cameras, text, speech and peaks."
     ]
 
 

@@ -62,10 +62,10 @@ def test_plan_agrees_with_measured_h265_and_sub_streams(kind, recorder, whole):
 
 
 @pytest.mark.parametrize("streams", ["", "--sub-stream"])
-@pytest.mark.parametrize(("mbits", "cameras"), costs.CAPACITY.items())
-def test_plan_names_the_capacity_and_stays_below_it(mbits, cameras, streams):
+def test_plan_names_the_capacity_and_stays_below_it(streams):
+    cameras, mbits = costs.CAPACITY, costs.CAPACITY_MBITS
     found = planned(f"--cameras {cameras} --bitrate {mbits}M --size 1080p --busy 0 {streams}")
-    assert f"among {cameras} quiet" in found["measured"][0]
+    assert f"among {cameras} mostly quiet" in found["measured"][0]
     assert found["machines"][0]["cores"] > costs.MEASURED_CORES
 
 
