@@ -1,4 +1,4 @@
-"""Measures the CPU time of recording alone, beside MediaMTX and release 0.3.0.
+"""Measures the CPU time of recording alone, beside MediaMTX and a release.
 
     micromamba create -p ../mediamtx --override-channels -c conda-forge mediamtx
     python -m bench.recording_cost ../mediamtx/bin/mediamtx
@@ -6,7 +6,7 @@
 The programs record the same cameras in turn: 1920x1080, H.264, 4 Mbit/s, over TCP. MediaMTX writes
 fragmented MP4 with its default settings, and has all its servers switched off. The figures are the
 medians of the rounds. For Kilocam they include the supervisor.
-It fails if footage is missing, or if Kilocam has fallen behind that release, the cheapest so far.
+It fails if footage is missing, or if Kilocam has fallen behind the release.
 """
 
 import json
@@ -96,13 +96,14 @@ def main() -> int:
         cameras=200,
         seconds=20.0,
         rounds=6,
+        release=("0.3.0", "the version or commit to compare with; by default the cheapest so far"),
         folder=("", "where the footage goes, such as /dev/shm; by default the temporary folder"),
     )
     film, load = real_films.quiet(real_films.H264), load_average()
     groups = [CameraGroup(source=film, phase_s=n * 7.37 % 30) for n in range(options.cameras)]
     runs: dict[str, list[dict[str, float]]] = defaultdict(list)
     with (
-        compiled_release("0.3.0") as release,
+        compiled_release(options.release) as release,
         tempfile.TemporaryDirectory() as name,
         simulated_cameras(groups, Path(name)) as played,
     ):
