@@ -8,9 +8,9 @@ from bench.curve.fleets import FLEETS
 from bench.curve.points import DESIGNS, KEPT_SHARE, MAX_DELAY_S, Point, lines_of
 from testlib.line_plot import svg_document, svg_text
 
-_LEFT, _RIGHT, _TOP, _PANEL, _GAP = 60, 690, 130, 130, 45
+_LEFT, _RIGHT, _TOP, _PANEL, _GAP = 60, 690, 80, 130, 45
 _COLOURS = ("#0072b2", "#777777", "#d55e00", "#56b4e9", "#009e73", "#cc79a7", "#e69f00")
-_TICK = 200
+_TICK = 50
 _Lines = Sequence[tuple[Sequence[Point], str]]
 
 
