@@ -3,6 +3,7 @@
 import asyncio
 import time
 from collections.abc import Sequence
+from itertools import chain
 from statistics import mean
 
 from bench.curve.points import Point
@@ -28,7 +29,8 @@ def measure_kilocam(
     point: Point, python: str, programme: Programme, cameras: Sequence[Sequence[MediaFile]]
 ) -> None:
     """Fill in the figures of a point; `cameras` are the streams of the quiet ones."""
-    rate = sum(bytes_per_s(film) for streams in cameras for film in streams)
+    visited = (group.source for group in programme.fleet.groups)
+    rate = sum(map(bytes_per_s, chain(visited, *cameras)))
     with recording_fleet(python, cameras, _SETTINGS, prefix="quiet", gather_s=GATHER_S) as it:
         run = asyncio.run(_play(it, point, programme, rate))
     point.add_run(run)
@@ -65,5 +67,4 @@ def _measure_load(it: RunningKilocam, point: Point, programme: Programme, rate: 
     point.key_frames_only_share = round(mean(each["analyse_pressed"] > 0 for each in samples), 2)
     added = samples[-1] - samples[0]
     point.dropped_pieces = round(samples[-1]["recorder_dropped_pieces_total"])
-    if rate:
-        point.stored_share = round(added["recorder_stored_bytes_total"] / elapsed_s / rate, 2)
+    point.stored_share = round(added["recorder_stored_bytes_total"] / elapsed_s / rate, 2)

@@ -18,7 +18,7 @@ KEPT_SHARE = 0.95
 """Of the visits that are found without quiet cameras."""
 MAX_DELAY_S = 2.5
 MIN_STORED_SHARE = 0.97
-"""Of the bytes that the quiet cameras should have sent; files are measured while they grow."""
+"""Of the bytes that the cameras should have sent; files are measured while they grow."""
 
 
 @dataclass(kw_only=True)
