@@ -37,12 +37,11 @@ function Boxes({ id, query }: { id: string; query: URLSearchParams }) {
     setChosen(next);
     setQuery({ day: next });
   };
-  if (!data) return trouble ? <Trouble text={trouble} /> : <p class="note">{t("Loading…")}</p>;
-  const box = data.items.find((each) => each.id === id);
+  const box = data?.items.find((each) => each.id === id);
   return (
     <div class="column states-page">
-      <h1 class={box ? "visually-hidden" : undefined}>{t("States")}</h1>
-      <Trouble text={trouble || (id && !box ? t("This state box was not found. It may have been removed.") : "")} />
+      <h1 class={box || (id && !data) ? "visually-hidden" : undefined}>{t("States")}</h1>
+      <Trouble text={trouble || (id && data && !box ? t("This state box was not found. It may have been removed.") : "")} />
       {box ? (
         <>
           <div class="bar">
@@ -55,8 +54,10 @@ function Boxes({ id, query }: { id: string; query: URLSearchParams }) {
           </StateCard>
           {operates(session, box.camera) && <Teaching box={box} onChange={reload} onPast={() => setPastRound((was) => was + 1)} />}
         </>
-      ) : (
+      ) : data ? (
         <BoxList boxes={data.items} {...{ day, choose }} />
+      ) : (
+        !trouble && <p class="note">{t("Loading…")}</p>
       )}
     </div>
   );
