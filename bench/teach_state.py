@@ -143,7 +143,6 @@ def _look_at_results(it: RunningKilocam, user: Person, past: FootageSpec, run: T
     totals = it.get_json(f"{path}/history?from={start}&to={end}")["totals"]
     run.found_past_s = {each["state"]: each["seconds"] for each in totals}
     user.click("All states")
-    page.get_by_role("link", name="Teach a state").wait_for()
     _check_both_sizes(user, "list")
     page.get_by_role("link", name="bay", exact=True).click()
     page.get_by_test_id("state-offers").locator("li").first.wait_for()
