@@ -37,7 +37,7 @@ from testlib.report import Check, at_least, at_most, parse_options, print_checks
 
 from kilocam.cli.bench.visits.programme import Pace, Programme
 
-RUNS = "kilocam main 0 150 200 300; release main 0 50 100 300"
+RUNS = "kilocam main 0 200 300 400; release main 0 100 200"
 TIMES_FFMPEG = 20
 DELAY_NOISE_S = 0.3
 """Two runs of the same code differ by less, and by fewer visits than `KEPT_SHARE` allows."""
