@@ -9,10 +9,11 @@ from pathlib import Path
 import pytest
 from testlib.postgres import open_directory
 from testlib.s3 import S3Server
-from tests.released.make_data import STORE_SETTINGS, store_settings
+from tests.released.make_data import STORE_SETTINGS, folder_settings
 from tests.released.server import running
 
 from kilocam.recording.object_store import open_bucket
+from kilocam.recording.object_store.folder_bucket import MARK
 from kilocam.run.engines.service_user import find_service_user
 
 _FOLDERS = (file.parent for file in Path(__file__).parent.glob("*/data.tar.xz"))
@@ -49,9 +50,9 @@ def folder(release, store):
         account = find_service_user(database)
         for path in (database, *database.rglob("*")):
             os.chown(path, account.uid, account.gid, follow_symlinks=False)
-        if (folder / "store").exists():
-            _upload(folder, store.result())
-        _switch_off_health(folder / "kilocam.toml")
+        config = folder / "kilocam.toml"
+        config.write_text(config.read_text().replace(STORE_SETTINGS, _open_store(folder, store)))
+        _switch_off_health(config)
         yield folder
 
 
@@ -66,9 +67,17 @@ def _switch_off_health(config):
     config.write_text(config.read_text().replace("[[camera]]\n", "[[camera]]\nhealth = false\n"))
 
 
-def _upload(folder, storage):
-    bucket, config = open_bucket(storage), folder / "kilocam.toml"
-    for file in (folder / "store").rglob("*"):
+def _open_store(folder, s3):
+    """The lines of `[storage]` for the release's objects. Before 0.5.0, they were in S3."""
+    objects = folder / "store"
+    if not objects.exists():
+        return ""
+    if (objects / MARK).exists():
+        return folder_settings(objects)
+    storage = s3.result()
+    bucket, values = open_bucket(storage), storage.model_dump()
+    for file in objects.rglob("*"):
         if file.is_file():
-            bucket.put(str(file.relative_to(folder / "store")), file.read_bytes())
-    config.write_text(config.read_text().replace(STORE_SETTINGS, store_settings(storage)))
+            bucket.put(str(file.relative_to(objects)), file.read_bytes())
+    names = "cold", "cold_access_key", "cold_secret_key"
+    return "".join(f'{name} = "{values[name]}"\n' for name in names)

@@ -3,8 +3,8 @@
     python -m tests.released.make_data RELEASE     # with the code of that release
 
 Two cameras of two tenants record a test pattern twice, encrypted. The first recording is only in an
-object store, whose objects are in the folder `store`. There are events, rules, a mask, a saved
-search with alerts, a token, a user, and a case with links. The first tenant also has an imported
+object store, the folder `store`. There are events, rules, a mask, a saved search with alerts, a
+token, a user, a case with links, and settings of the web UI. The first tenant also has an imported
 film with an erased part, plates with periods, and a condition. `data.json` has the API's answers.
 """
 
@@ -16,19 +16,20 @@ import sys
 import tarfile
 import tempfile
 import time
-from contextlib import closing
+from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
 
-from testlib.s3 import S3Server
 from tests.released.server import running
 from tests.released.stored import (
     FILM_MINUTE,
     PASSWORD,
+    SETTINGS_PATH,
     TENANTS,
     describe,
     describe_access,
     describe_additions,
+    describe_settings,
 )
 
 from kilocam.analysis import Contribution, StageCount, TimedBox, WindowResult, event_id
@@ -39,7 +40,6 @@ from kilocam.core.database import ControlDatabase, TenantDatabase
 from kilocam.core.settings import load_settings
 from kilocam.events import WindowWriter
 from kilocam.fleet import load_camera_rules
-from kilocam.recording.object_store import open_bucket
 from kilocam.run.installation.installation import Installation
 
 HERE = Path(__file__).parent
@@ -47,7 +47,7 @@ PORT = 18998
 SECONDS = 4
 EVENTS = 40
 STORE_SETTINGS = "# the object store\n"
-"""The line of the packed settings file that a test replaces with `store_settings`."""
+"""The line of the packed settings file that a test replaces with its own store."""
 _ENDLESS_LINKS = r"""
   update document set data = regexp_replace(
     data::text, '"expires_us": \d+', '"expires_us": 4102444800000000', 'g')::jsonb
@@ -67,15 +67,12 @@ RULES = {
 
 
 def main(release):
-    with (
-        tempfile.TemporaryDirectory(prefix="kilocam-release-") as folder,
-        closing(S3Server(Path(folder) / "s3")) as store,
-    ):
+    with tempfile.TemporaryDirectory(prefix="kilocam-release-") as folder:
         place = Path(folder)
         place.chmod(0o755)
-        store.start()
+        (place / "store").mkdir()
         config, data = place / "kilocam.toml", place / "data"
-        in_store = store_settings(store.settings())
+        in_store = folder_settings(place / "store")
         config.write_text(
             f'[storage]\nkeep = "36500d"\nencrypt = true\n{in_store}'
             + "".join(
@@ -95,6 +92,7 @@ def main(release):
             _add_guests(server)
             while not all((f.parent / "copied" / f.name).exists() for f in first_files):
                 time.sleep(0.2)
+            _change_settings(server)
         for file in first_files:
             file.unlink()
         config.write_text(config.read_text().replace(f":{PORT}", ":9"))  # nobody listens there
@@ -107,26 +105,28 @@ def main(release):
                 "secrets": secrets,
                 "access": describe_access(server, secrets),
                 "additions": describe_additions(server),
+                "settings": describe_settings(server),
             }
-        _download(open_bucket(load_settings(config).storage), place / "store")
         config.write_text(config.read_text().replace(in_store, STORE_SETTINGS))
         (HERE / release).mkdir(exist_ok=True)
         (HERE / release / "data.json").write_text(json.dumps(answers, indent=1) + "\n")
         _pack(place, HERE / release / "data.tar.xz")
 
 
-def store_settings(storage):
-    """The lines of `[storage]` that name an object store."""
-    values = storage.model_dump()
-    return "".join(
-        f'{name} = "{values[name]}"\n' for name in ("cold", "cold_access_key", "cold_secret_key")
-    )
+def folder_settings(folder):
+    """The line of `[storage]` that makes a folder the object store."""
+    return f'cold = "{folder.as_uri()}"\n'
 
 
-def _download(bucket, folder):
-    for each in bucket.list(""):
-        (folder / each.key).parent.mkdir(parents=True, exist_ok=True)
-        (folder / each.key).write_bytes(bucket.get(each.key))
+def _change_settings(server):
+    """Without a host, no e-mail is sent."""
+    mail = {"user": "kilocam", "secret": PASSWORD, "at": "06:30"}
+    server.send(SETTINGS_PATH, {"mail": mail}, "PATCH")
+    while True:
+        with suppress(OSError):  # the API restarts
+            if not server.get(f"{SETTINGS_PATH}/forms")["is_applying"]:
+                return
+        time.sleep(0.2)
 
 
 def _record(server):

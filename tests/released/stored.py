@@ -11,6 +11,7 @@ import av
 TENANTS = ("default", "second")
 PASSWORD = "a password of the first day"
 FILM_MINUTE = "2021-06-01T12:00"
+SETTINGS_PATH = "/v1/installation/settings"
 
 
 def describe(server, start, end):
@@ -38,6 +39,12 @@ def describe_additions(server):
             name: search["condition"][name] for name in ("classes", "with_classes", "min_seconds")
         },
     }
+
+
+def describe_settings(server):
+    """What the web UI has set, since 0.5.0. A secret shows only as being there."""
+    values = {each["key"]: each["value"] for each in server.items(f"{SETTINGS_PATH}/forms")}
+    return {key: values[key] for key in ("mail.user", "mail.secret", "mail.at")}
 
 
 def _access(server, tenant, secrets):

@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from tests.released.stored import describe, describe_access, describe_additions
+from tests.released.stored import describe, describe_access, describe_additions, describe_settings
 from tests.released.surface import (
     FILE,
     SURFACES,
@@ -80,6 +80,8 @@ def test_stored_data_of_an_earlier_release_is_complete_and_plays(release, server
         assert describe_access(server, stored["secrets"]) == stored["access"]
     if "additions" in stored:
         assert describe_additions(server) == stored["additions"]
+    if "settings" in stored:
+        assert describe_settings(server) == stored["settings"]
 
 
 @pytest.mark.usefixtures("server")
