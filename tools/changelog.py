@@ -8,6 +8,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).parents[1]
 SUBJECTS = {
+    "highlights": "Highlights",
     "upgrade": "Before you upgrade",
     "recording": "Recording and storage",
     "cameras": "Cameras",
