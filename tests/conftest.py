@@ -36,6 +36,8 @@ SHARED_WORKER = {
 }
 """Files that run in one worker, by the start of their paths: they share a slow server."""
 LONGEST = (
+    "tests/acceptance/test_image.py",
+    "tests/integration/test_arm_modules.py",
     "page",
     "page, second half",
     "tests/chaos/test_analysis.py",

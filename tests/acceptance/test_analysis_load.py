@@ -3,7 +3,7 @@
 import pytest
 from bench import capacity, overload
 
-pytestmark = pytest.mark.full
+pytestmark = pytest.mark.full(alone=True)
 
 
 @pytest.mark.timeout(900)

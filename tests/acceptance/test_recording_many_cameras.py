@@ -20,7 +20,7 @@ def test_thirty_cameras_are_stored_packet_for_packet(tmp_path: Path) -> None:
     assert result.packets > 30 * 15 * 5
 
 
-@pytest.mark.full
+@pytest.mark.full(alone=True)
 @pytest.mark.timeout(1200)
 def test_a_thousand_cameras_are_stored_packet_for_packet(tmp_path: Path) -> None:
     result = prove(fleet(1000, 20, 2), 120, tmp_path, CACHE)

@@ -23,7 +23,7 @@ from kilocam.cli.bench.visits.run import measure_visits
 from kilocam.media.codecs import VideoEncoding, decode_pictures
 from kilocam.media.codecs.file_transcoder import VideoWriter
 
-pytestmark = pytest.mark.full
+pytestmark = pytest.mark.full(alone=True)
 
 
 @pytest.fixture

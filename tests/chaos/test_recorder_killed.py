@@ -20,7 +20,7 @@ def test_killed_and_frozen_recorder_leaves_gaps_with_causes(tmp_path: Path) -> N
     assert result.records > 500
 
 
-@pytest.mark.full
+@pytest.mark.full(alone=True)
 @pytest.mark.timeout(900)
 def test_recorder_is_killed_and_frozen_repeatedly_under_load(tmp_path: Path) -> None:
     groups = [CameraGroup(count=300, source=PatternSpec(seconds=30))]

@@ -4,7 +4,7 @@ import pytest
 from bench.chaos import prove
 
 
-@pytest.mark.full
+@pytest.mark.full(alone=True)
 @pytest.mark.timeout(1800)
 def test_fifty_cameras_are_recorded_and_every_window_accounted_for() -> None:
     result = prove(50, 60)
