@@ -157,10 +157,15 @@ def test_incident_leads_from_review_to_the_timeline(
 
 @pytest.mark.parametrize("browser", ["chromium", "firefox"], indirect=True)
 def test_clip_shows_the_moment_after_a_seek(browser: Browser) -> None:
-    _, span = wait_recorded(browser, "g711-loss", 6)
-    first, later, length = browser.run(CLIP % f"/v1/cameras/g711-loss/clip.mp4?{span}")
+    start_us, span = wait_recorded(browser, "g711-loss", 6)
+    path = "/v1/cameras/g711-loss/clip.mp4"
+    first, later, length = browser.run(CLIP % f"{path}?{span}")
     assert length == pytest.approx(6, abs=0.2)
     assert (later - first) % LOOP == pytest.approx(4 * FPS, abs=1)
+    # A player that counts from the key frame shows the same picture, or one a whole GOP later.
+    shorter = f"from={format_time(start_us + 500_000)}&to={format_time(start_us + 6_000_000)}"
+    moved, _, _ = browser.run(CLIP % f"{path}?{shorter}")
+    assert (moved - first) % LOOP == pytest.approx(FPS / 2, abs=3)
 
 
 @pytest.mark.parametrize("browser", ["chromium"], indirect=True)

@@ -65,7 +65,7 @@ class Clip:
     @property
     def chunks(self) -> Iterator[bytes]:
         """The bytes of a fragmented MP4 made from `parts`."""
-        return _fragmented(_shorten_lead(self.parts))
+        return _fragmented(shorten_lead(self.parts))
 
 
 @dataclass(slots=True)
@@ -160,10 +160,11 @@ def _header(found: ClipLayout, origin_us: int, wanted: FootageRange) -> ClipHead
     )
 
 
-def _shorten_lead(parts: ClipParts) -> ClipParts:
+def shorten_lead(parts: ClipParts) -> ClipParts:
     """Let the hidden pictures before the start take almost no time, and drop their sound.
 
     In a fragmented file, FFmpeg and Chromium add the time that an edit list hides to its end.
+    Firefox counts the time of any file from its first picture, hidden or not.
     """
     leads: dict[int, int] = {}
     delays: dict[int, int] = {}

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from kilocam.media.codecs import Mp4Spool, Sample
-from kilocam.recording.playback.clip import Clip, ClipHeader
+from kilocam.recording.playback.clip import Clip, ClipHeader, shorten_lead
 from kilocam.recording.playback.playable_tracks import VIDEO_TRACK_ID
 
 LARGEST_BYTES = 1 << 30
@@ -81,7 +81,7 @@ def write_clip(clip: Clip) -> Iterator[ClipFile | int]:
     spool: Mp4Spool | None = None
     reported = 0
     try:
-        for part in clip.parts:
+        for part in shorten_lead(clip.parts):
             if isinstance(part, ClipHeader):
                 spool = Mp4Spool(_folder(), part.tracks, starts=part.starts)
                 continue

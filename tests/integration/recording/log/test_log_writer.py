@@ -107,15 +107,6 @@ def test_reading_begins_at_the_previous_key_frame(tmp_path: Path, open_log: Open
     assert list(archive.pieces(GATE, START_US + 60 * S, START_US + 70 * S)) == []
 
 
-def test_piece_that_overlaps_a_key_frame_adds_no_gop(tmp_path: Path, open_log: OpenLog) -> None:
-    writer, made = open_log(), stretch(pieces=16)
-    made[3] = made[3]._replace(duration_us=made[3].duration_us + 5000)
-    record(writer, made)
-    writer.flush()
-    found = Archive([tmp_path / "log"]).pieces(GATE, made[4].key_us, START_US + 60 * S)
-    assert [p for _, p in found] == made[4:]
-
-
 def test_reading_does_not_begin_before_a_gap(tmp_path: Path, open_log: OpenLog) -> None:
     writer, made = open_log(), stretch(pieces=2)
     later = stretch(start_us=START_US + 30 * S, pieces=4, key_every=99)

@@ -330,8 +330,7 @@ def _last_key_piece(parts: list[PieceRef], from_us: int) -> int:
     first = _first_ending_after(parts, from_us)
     if first == len(parts):
         return first
-    # The next piece may have it: pieces overlap a little while the offset of their clock falls.
-    for at in range(min(first + 1, len(parts) - 1), -1, -1):
+    for at in range(first, -1, -1):
         entry = parts[at].entry
         if at < first and parts[at + 1].moment > entry.end_us + JITTER_TOLERANCE_US:
             break
