@@ -20,6 +20,7 @@ from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
 
+from testlib.recorder_harness import wait_until
 from tests.released.server import running
 from tests.released.stored import (
     FILM_MINUTE,
@@ -46,6 +47,7 @@ HERE = Path(__file__).parent
 PORT = 18998
 SECONDS = 4
 EVENTS = 40
+PATIENCE_S = 300
 STORE_SETTINGS = "# the object store\n"
 """The line of the packed settings file that a test replaces with its own store."""
 _ENDLESS_LINKS = r"""
@@ -90,8 +92,8 @@ def main(release):
             _record(server)
             _add_film(server, data)
             _add_guests(server)
-            while not all((f.parent / "copied" / f.name).exists() for f in first_files):
-                time.sleep(0.2)
+            marks = [file.parent / "copied" / file.name for file in first_files]
+            wait_until(lambda: all(map(Path.exists, marks)), PATIENCE_S, "copies in the store")
             _change_settings(server)
         for file in first_files:
             file.unlink()
@@ -122,11 +124,12 @@ def _change_settings(server):
     """Without a host, no e-mail is sent."""
     mail = {"user": "kilocam", "secret": PASSWORD, "at": "06:30"}
     server.send(SETTINGS_PATH, {"mail": mail}, "PATCH")
-    while True:
+
+    def is_applied():
         with suppress(OSError):  # the API restarts
-            if not server.get(f"{SETTINGS_PATH}/forms")["is_applying"]:
-                return
-        time.sleep(0.2)
+            return not server.get(f"{SETTINGS_PATH}/forms")["is_applying"]
+
+    wait_until(is_applied, PATIENCE_S, "the new settings")
 
 
 def _record(server):
@@ -136,8 +139,11 @@ def _record(server):
     )
     try:
         paths = [f"/v1/cameras/gate-{n}?tenant={tenant}" for n, tenant in enumerate(TENANTS)]
-        while any(server.get(path)["status"]["state"] != "recording" for path in paths):
-            time.sleep(0.2)
+
+        def are_recording():
+            return all(server.get(path)["status"]["state"] == "recording" for path in paths)
+
+        wait_until(are_recording, PATIENCE_S, "both cameras")
         time.sleep(SECONDS)
     finally:
         cameras.terminate()
@@ -156,10 +162,12 @@ def fill(server, data, config, start):
         secrets[tenant] = {"token": token["token"], **_add_case(server, tenant, f"gate-{n}", start)}
     asyncio.run(add_walkers(data, config))
     asyncio.run(_extend_links(data, config))
-    for tenant in TENANTS:
-        path = f"/v1/alerts?tenant={tenant}&after=0&limit=100"
-        while len(server.get(path)["items"]) < EVENTS:
-            time.sleep(0.5)
+    paths = [f"/v1/alerts?tenant={tenant}&after=0&limit=100" for tenant in TENANTS]
+
+    def have_alerts():
+        return all(len(server.get(path)["items"]) >= EVENTS for path in paths)
+
+    wait_until(have_alerts, PATIENCE_S, "an alert for each event", every_s=0.5)
     return secrets
 
 
