@@ -46,7 +46,7 @@ class BuildHook(BuildHookInterface):  # type: ignore[type-arg]
         if modules and version != "editable":
             platform = sysconfig.get_platform().replace("-", "_").replace(".", "_")
             build_data["artifacts"] += [str(module.relative_to(self.root)) for module in modules]
-            build_data.update(pure_python=False, tag=f"cp311-abi3-{platform}")
+            build_data.update(pure_python=False, tag=f"cp314-abi3-{platform}")
 
 
 def build_modules(root: Path) -> list[Path]:

@@ -21,13 +21,12 @@ from collections.abc import Sequence
 from contextlib import AbstractAsyncContextManager, ExitStack
 from functools import partial
 from pathlib import Path
-from typing import ClassVar
+from typing import ClassVar, override
 from uuid import UUID
 
 import numpy as np
 from testlib.large_models import large_models_directory
 from testlib.report import Check, at_most, load_average, parse_options, print_checks
-from typing_extensions import override
 
 from kilocam.analysis import Contribution, WindowResult
 from kilocam.analysis.on_demand.embedding_workers import EmbeddingWorkers, embedding_workers

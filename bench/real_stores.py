@@ -27,7 +27,7 @@ from kilocam.recording.log import Archive
 from kilocam.run.installation.archives import open_archive
 
 
-def kilocam(machine: Machine, *words: str) -> "subprocess.CompletedProcess[str]":
+def kilocam(machine: Machine, *words: str) -> subprocess.CompletedProcess[str]:
     argv = [sys.executable, "-m", "kilocam", *words, "--data", str(machine.data)]
     done = subprocess.run(
         argv, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False

@@ -64,7 +64,7 @@ class Centre:
         url = self._network.url.replace("http", "ws", 1) + path
         return connect(url, additional_headers=self._headers, ssl=self._tls, proxy=None)
 
-    async def add_viewer(self, name: str) -> "Centre":
+    async def add_viewer(self, name: str) -> Centre:
         made = await self.http.post("/v1/users", json={"name": name, "role": "viewer"})
         body = {"invitation": made.json()["link"].rpartition("/")[2], "password": "correct horse"}
         async with Centre(self._network, {}).http as guest:

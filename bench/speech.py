@@ -60,7 +60,7 @@ class SpeechScore:
     wrong: int = 0
     cpu_s: float = 0.0
 
-    def __add__(self, other: "SpeechScore") -> "SpeechScore":
+    def __add__(self, other: SpeechScore) -> SpeechScore:
         return SpeechScore(*map(sum, zip(astuple(self), astuple(other), strict=True)))
 
 

@@ -53,8 +53,8 @@ def encode_test_file(folder: Path, codec: str, seconds: int) -> Path:
         options = {"x265-params": "log-level=none"} if codec == "libx265" else {}
         stream = out.add_stream(codec, rate=Fraction(FPS), options=options)
         assert isinstance(stream, VideoStream)
-        stream.width, stream.height = WIDTH, HEIGHT
-        stream.pix_fmt = "yuvj420p" if codec == "mjpeg" else "yuv420p"
+        stream.cctx.width, stream.cctx.height = WIDTH, HEIGHT
+        stream.cctx.pix_fmt = "yuvj420p" if codec == "mjpeg" else "yuv420p"
         stream.codec_context.gop_size, stream.codec_context.max_b_frames = 2 * FPS, 0
         for picture in draw_pattern(
             PatternSpec(width=WIDTH, height=HEIGHT, fps=FPS, seconds=seconds)

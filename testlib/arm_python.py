@@ -1,4 +1,4 @@
-"""Debian's Python for aarch64 with the locked packages, which runs under `qemu-user`.
+"""Python for aarch64 with the locked packages and Debian's C library, under `qemu-user`.
 
 Everything is unpacked into the cache of the tests. APT gets lists of its own there, so the system's
 architectures and packages stay as they are.
@@ -12,6 +12,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+from testlib.conda import PYTHON, install_from_conda
 from testlib.requirements import CHECKOUT, cache_of_tests, find_program, require
 
 _LOCK = CHECKOUT / "requirements" / "test.txt"
@@ -32,9 +33,11 @@ def arm_python() -> Path:
     program = folder / f"python-{digest}"
     if not program.exists():
         shutil.rmtree(folder, ignore_errors=True)
-        python = _unpack_python(folder / "apt", folder / "root")
-        packages = folder / "root/usr/lib/python3/dist-packages"
-        _install_packages(python.name.removeprefix("python"), packages)
+        _unpack_libraries(folder / "apt", folder / "root")
+        home = folder / "python"
+        install_from_conda(home, "--platform=linux-aarch64", "--no-pyc", f"python={PYTHON}=*_cp3??")
+        python = home / f"bin/python{PYTHON}"
+        _install_packages(home / f"lib/python{PYTHON}/site-packages")
         # ONNX Runtime crashes on the description of an x86 CPU. QEMU looks below `root` first.
         (folder / "root/proc").mkdir(exist_ok=True)
         cores = (_CORE.format(number) for number in range(os.cpu_count() or 1))
@@ -43,13 +46,13 @@ def arm_python() -> Path:
         qemu = shlex.join(
             [str(find_program("qemu-aarch64")), "-cpu", "cortex-a72", "-L", str(folder / "root")]
         )
-        script = f"#!/bin/sh\nexport PYTHONHOME={shlex.quote(str(folder / 'root/usr'))}\n"
+        script = f"#!/bin/sh\nexport PYTHONHOME={shlex.quote(str(home))}\n"
         program.write_text(f'{script}exec {qemu} -0 "$0" {shlex.quote(str(python))} "$@"\n')
         program.chmod(0o755)
     return program
 
 
-def _unpack_python(state: Path, root: Path) -> Path:
+def _unpack_libraries(state: Path, root: Path) -> None:
     for name in ("lists/partial", "archives/partial"):
         (state / name).mkdir(parents=True)
     (state / "status").touch()
@@ -63,21 +66,20 @@ def _unpack_python(state: Path, root: Path) -> Path:
     apt = ["apt-get", "-qq", *(f"-o{name}={value}" for name, value in options.items())]
     subprocess.run([*apt, "update"], check=True)
     download = ["install", "-y", "--download-only", "--no-install-recommends"]
-    subprocess.run([*apt, *download, "python3", "libstdc++6"], check=True)
+    subprocess.run([*apt, *download, "libstdc++6"], check=True)
     for package in (state / "archives").glob("*.deb"):
         subprocess.run(["dpkg-deb", "--extract", package, root], check=True)
     shutil.rmtree(state)
     if not (root / "lib").exists():  # since Debian 13, no package has this link
         (root / "lib").symlink_to("usr/lib")
-    return (root / "usr/bin/python3").resolve()
 
 
-def _install_packages(version: str, target: Path) -> None:
+def _install_packages(target: Path) -> None:
     """A few packages have no wheel; they are plain Python, so this machine can build them."""
     platforms = ["manylinux2014", *(f"manylinux_2_{n}" for n in range(17, _NEWEST_GLIBC + 1))]
     argv = [
         *(sys.executable, "-m", "pip", "install", "-q", "--require-hashes", "--no-deps"),
-        *(f"--python-version={version}", f"--target={target}", f"--requirement={_LOCK}"),
+        *(f"--python-version={PYTHON}", f"--target={target}", f"--requirement={_LOCK}"),
         *(f"--platform={each}_aarch64" for each in platforms),
     ]
     subprocess.run(argv, check=True)

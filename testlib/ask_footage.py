@@ -54,7 +54,7 @@ class QuestionFootage:
     """Cameras that show the action only once."""
 
     @classmethod
-    def read(cls) -> "QuestionFootage":
+    def read(cls) -> QuestionFootage:
         """Read `ask_questions.toml` and find the downloaded footage."""
         content = tomllib.loads(QUESTIONS.read_text())
         return cls(

@@ -117,7 +117,7 @@ def film_with_sound(
     with av.open(str(path), "w") as out:
         pictures = out.add_stream("libx264", rate=10, options=options)
         assert isinstance(pictures, VideoStream)
-        pictures.width, pictures.height, pictures.pix_fmt = 96, 64, "yuv420p"
+        pictures.cctx.width, pictures.cctx.height, pictures.cctx.pix_fmt = 96, 64, "yuv420p"
         heard = out.add_stream(name, rate=rate, options=encoder_options(name))
         assert isinstance(heard, AudioStream)
         heard.codec_context.layout = "mono"

@@ -20,13 +20,11 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 from urllib.request import Request, urlopen
 
 from testlib.requirements import find_chromium, find_webkit, require
 from websockets.sync.client import ClientConnection, connect
-
-T = TypeVar("T")
 
 ENGINES = ("chromium", "firefox", "webkit")
 NOBODY = "127.0.0.1:9"
@@ -281,7 +279,7 @@ def _start(
     return log
 
 
-def _end(process: "subprocess.Popen[bytes]") -> None:
+def _end(process: subprocess.Popen[bytes]) -> None:
     """The program with all that it started."""
     process.terminate()
     try:
@@ -291,7 +289,7 @@ def _end(process: "subprocess.Popen[bytes]") -> None:
         process.wait()
 
 
-def _wait(found: Callable[[], T]) -> T:
+def _wait[T](found: Callable[[], T]) -> T:
     deadline = time.monotonic() + _START_S
     while not (value := found()):
         assert time.monotonic() < deadline, "the browser did not get ready"

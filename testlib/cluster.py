@@ -71,7 +71,7 @@ class Cameras(SimulatedCameras):
 class Machine(ProcessTree):
     """One `kilocam up`, with its data directory and its network."""
 
-    def __init__(self, cluster: "Cluster", folder: Path, name: str, roles: str) -> None:
+    def __init__(self, cluster: Cluster, folder: Path, name: str, roles: str) -> None:
         super().__init__(folder / "data", folder / "up.log")
         self.name, self.roles, self.folder = name, roles, folder
         self.config = folder / "kilocam.toml"

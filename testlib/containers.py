@@ -1,7 +1,7 @@
 """Builds and runs Kilocam's images with Podman, as root, in a store of the tests' own.
 
-No image is pulled: the base is made from Debian's packages. Containers share this machine's
-network, where the simulated cameras are.
+No image is pulled: the bases are made from Debian's packages and conda-forge's Python.
+Containers share this machine's network, where the simulated cameras are.
 """
 
 import json
@@ -18,12 +18,15 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import yaml
+from testlib.conda import PYTHON, install_from_conda
 from testlib.ports import free_port
 from testlib.recorder_harness import wait_until
 from testlib.requirements import CHECKOUT, cache_of_tests, require
 
 DOCKERFILE = CHECKOUT / "deploy/Dockerfile"
 _BASE = "localhost/debian:bookworm-slim"
+_PYTHON_BASE = f"localhost/python:{PYTHON}-slim-bookworm"
+_ENGINE = ("--isolation=chroot", "--pull-never", "--layers", "--format=docker")
 _CERTIFICATES = "/etc/build-certificates.crt"
 _COPIES = {"yolox-nano": "yolox_nano.onnx", "yamnet": "yamnet.tflite"}
 # What the usual base image leaves out.
@@ -76,6 +79,18 @@ def _make_base() -> None:
         podman("import", *changes, "--change=ENV HF_HUB_DISABLE_XET=1", f"{name}/base.tar", _BASE)
 
 
+def _make_python_base() -> None:
+    """Outside `/usr/local`, conda's libraries do not hide those of Debian."""
+    with tempfile.TemporaryDirectory() as name:
+        python = Path(name, "python")
+        install_from_conda(
+            python, "--relocate-prefix=/opt/python", f"python={PYTHON}", "python-gil"
+        )
+        link = "ln -s /opt/python/bin/python3 /usr/local/bin/"
+        Path(name, "Dockerfile").write_text(f"FROM {_BASE}\nCOPY python /opt/python\nRUN {link}\n")
+        podman("build", *_ENGINE, f"--tag={_PYTHON_BASE}", name)
+
+
 def _copy_sources(context: Path, commit: str) -> None:
     git = ["git", "-C", CHECKOUT]
     if commit:
@@ -97,13 +112,13 @@ def _copy_sources(context: Path, commit: str) -> None:
 def build_image(name: str, *options: str, commit: str = "") -> str:
     """Build the Dockerfile of this checkout or of a commit; returns the image's address."""
     require("podman", "git", "git-history")
-    if podman("image", "exists", _BASE, check=False).returncode:
-        _make_base()
+    for base, make in ((_BASE, _make_base), (_PYTHON_BASE, _make_python_base)):
+        if podman("image", "exists", base, check=False).returncode:
+            make()
     with tempfile.TemporaryDirectory() as context:
         _copy_sources(Path(context), commit)
-        engine = ["--isolation=chroot", "--pull-never", "--layers", "--format=docker"]
         recipe = f"--file={context}/deploy/Dockerfile"
-        podman("build", *engine, recipe, f"--tag=localhost/{name}", *options, context)
+        podman("build", *_ENGINE, recipe, f"--tag=localhost/{name}", *options, context)
     return f"localhost/{name}"
 
 

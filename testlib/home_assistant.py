@@ -14,9 +14,9 @@ from pathlib import Path
 from typing import Any, Self
 
 import httpx
+from testlib.conda import install_from_conda
 from testlib.ports import free_port
 from testlib.recorder_harness import wait_until
-from testlib.requirements import require
 from testlib.s3 import DIE_WITH_PARENT
 
 from kilocam.analysis import cache_directory
@@ -30,26 +30,8 @@ def installed_programs() -> Path:
     prefix = cache_directory() / "home-assistant"
     stamp = prefix / _LOCK.name
     if not stamp.exists() or stamp.read_text() != _LOCK.read_text():
-        require("micromamba")
         shutil.rmtree(prefix, ignore_errors=True)
-        subprocess.run(
-            [
-                "micromamba",
-                "create",
-                "--quiet",
-                "--yes",
-                "--prefix",
-                prefix,
-                "--override-channels",
-                "--channel",
-                "conda-forge",
-                "python=3.14",
-                "python-gil",
-                "pip",
-                "mosquitto",
-            ],
-            check=True,
-        )
+        install_from_conda(prefix, "python=3.14", "python-gil", "pip", "mosquitto")
         subprocess.run(
             [
                 prefix / "bin/python",

@@ -2,11 +2,8 @@
 
 import time
 from collections.abc import Callable
-from typing import TypeVar
 
 from testlib.browsers import Browser
-
-T = TypeVar("T")
 
 _PATIENCE_S = 90.0
 
@@ -56,7 +53,7 @@ def open_wall(browser: Browser, url: str, token: str, cameras: int) -> None:
         raise AssertionError(f"{error}: {browser.run(_STATES)}") from None
 
 
-def wait_for(find: Callable[[], T], what: str) -> T:
+def wait_for[T](find: Callable[[], T], what: str) -> T:
     """The first thing found that is true."""
     deadline = time.monotonic() + _PATIENCE_S
     while not (found := find()):

@@ -65,7 +65,7 @@ def write_g711_film(path: Path, picture: NDArray[np.uint8], pcm: Waveform) -> Pa
     """One RGB picture for as long as the sound lasts."""
     with av.open(str(path), "w") as out:
         video = out.add_stream("libx264", FPS, {"g": str(2 * FPS), "preset": "ultrafast"})
-        video.height, video.width, video.pix_fmt = *picture.shape[:2], "yuv420p"
+        video.cctx.height, video.cctx.width, video.cctx.pix_fmt = *picture.shape[:2], "yuv420p"
         audio = out.add_stream("pcm_mulaw", rate=8000, layout="mono")
         for number, part in enumerate(pcm.reshape(-1, 1, RATE // FPS)):
             out.mux(video.encode(av.VideoFrame.from_ndarray(picture, format="rgb24")))

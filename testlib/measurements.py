@@ -163,7 +163,7 @@ class EventListener:
         self._over = False
         self._thread = threading.Thread(target=self._listen)
 
-    def __enter__(self) -> "EventListener":
+    def __enter__(self) -> EventListener:
         self._thread.start()
         return self
 

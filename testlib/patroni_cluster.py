@@ -62,7 +62,7 @@ class PatroniCluster:
         wait_until(lambda: "sync_standby" in self.roles().values(), 120, "a synchronous standby")
         wait_until(lambda: len(self.roles()) == 3, 120, "two standbys")
 
-    def _run(self, name: str, argv: list[str]) -> "subprocess.Popen[bytes]":
+    def _run(self, name: str, argv: list[str]) -> subprocess.Popen[bytes]:
         with (self._folder / f"{name}.log").open("ab") as log:
             running = subprocess.Popen(
                 argv,
@@ -77,7 +77,7 @@ class PatroniCluster:
         self._stack.callback(self._kill, name, running)
         return running
 
-    def _kill(self, name: str, running: "subprocess.Popen[bytes]") -> None:
+    def _kill(self, name: str, running: subprocess.Popen[bytes]) -> None:
         if running.poll() is None:
             signal_processes([running.pid, *process_family(running.pid)], signal.SIGKILL)
             running.wait()
@@ -87,7 +87,7 @@ class PatroniCluster:
             file.unlink()
             signal_processes([postmaster, *process_family(postmaster)], signal.SIGKILL)
 
-    def _start_node(self, number: int) -> "subprocess.Popen[bytes]":
+    def _start_node(self, number: int) -> subprocess.Popen[bytes]:
         name = f"node{number}"
         address, rest = f"127.0.0.1:{self._postgres[number]}", f"127.0.0.1:{self._rest[number]}"
         shared = {

@@ -51,7 +51,7 @@ class CameraMix:
     """Cameras that never show people."""
 
     @classmethod
-    def of(cls, cameras: int, busy: float) -> "CameraMix":
+    def of(cls, cameras: int, busy: float) -> CameraMix:
         """At any time, the share `busy` of the cameras shows people; half of these always do."""
         appearing = max(2, round(cameras * busy))
         always = max(2, round(cameras * busy / 2))

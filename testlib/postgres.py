@@ -208,7 +208,7 @@ class Installation:
 
     async def add_shard(
         self, name: str, server: PostgresServer | None = None, *, partitions: bool = False
-    ) -> "Installation":
+    ) -> Installation:
         """Add a prepared, closed shard. The result gives its `server`, `name` and `url`."""
         added = Installation(server or self.server, self.migrations)
         await added.prepare(partitions=partitions)

@@ -56,7 +56,7 @@ class Visit:
     """The picture of the new film with which it begins."""
     seconds: int = VISIT_S
 
-    def starting(self, at_s: float) -> "Visit":
+    def starting(self, at_s: float) -> Visit:
         """The same visit at another time."""
         return replace(self, at=round(at_s * FPS))
 

@@ -44,9 +44,7 @@ _CAMERAS_PER_PROCESS = 100
 class SimulatedCameras:
     """A running simulator; stop it before the recorder, so that all sent packets are stored."""
 
-    def __init__(
-        self, running: "subprocess.Popen[bytes]", url: str, count: int, file: Path
-    ) -> None:
+    def __init__(self, running: subprocess.Popen[bytes], url: str, count: int, file: Path) -> None:
         self.count = count
         self._running = running
         self._url = url

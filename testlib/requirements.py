@@ -92,7 +92,7 @@ def _output(*argv: str | None) -> str | None:
         return None
     try:
         return subprocess.run(argv, capture_output=True, text=True, check=True, timeout=120).stdout
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return None
 
 

@@ -109,7 +109,7 @@ class S3Server:
                 else:
                     bucket.get("probe")
                 bucket.put("probe", bytes(4096))  # a smaller one would need no volume
-            except (ObjectStoreError, OSError):
+            except ObjectStoreError, OSError:
                 time.sleep(0.1)
             else:
                 return True

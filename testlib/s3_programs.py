@@ -98,7 +98,7 @@ class S3Program:
         return False
 
     def _set_up_garage(self) -> None:
-        def garage(*words: str, check: bool = True) -> "subprocess.CompletedProcess[str]":
+        def garage(*words: str, check: bool = True) -> subprocess.CompletedProcess[str]:
             argv = [self._program, "-c", "garage.toml", *words]
             return subprocess.run(
                 argv, cwd=self._folder, capture_output=True, text=True, check=check

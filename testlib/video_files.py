@@ -168,7 +168,7 @@ def decode_video(path: Path, fps: float = FPS) -> DecodedVideo:
     hashes, times, loud, rotation = [], list[float](), [-9.0], 0
     resampler = av.AudioResampler("flt", "mono")
     with av.open(str(path)) as file:
-        file.streams.video[0].thread_count = 1
+        file.streams.video[0].cctx.thread_count = 1
         for frame in file.decode(*file.streams.video, *file.streams.audio):
             if isinstance(frame, av.VideoFrame):
                 hashes.append(sha256(_planes(frame)).hexdigest())

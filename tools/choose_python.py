@@ -10,7 +10,7 @@ import sys
 import sysconfig
 from pathlib import Path
 
-SYSTEM_PYTHON = "/usr/bin/python3"
+SYSTEM_PYTHON = "/usr/bin/python3.14"
 _HAS_VENV_AND_HEADERS = (
     "import ensurepip, os, sysconfig; os.stat(sysconfig.get_path('include') + '/Python.h')"
 )

@@ -136,7 +136,7 @@ def extract(file, camera, outputs):
                     if channel in readers:
                         readers[channel].take(data, timestamp)
     options = (["-r", f"{video.rate():.4f}"] if video else [], [])
-    pairs = zip(options, outputs)  # noqa: B905 - Python 3.8
+    pairs = zip(options, outputs)
     inputs = [x for flags, out in pairs if out.stat().st_size for x in (*flags, "-i", str(out))]
     return inputs, rotation
 

@@ -8,7 +8,8 @@ import os
 import platform
 import sys
 
-OLDEST, NEWEST = (3, 11), (3, 14)
+PYTHON = (3, 14)
+"""ONNX Runtime has no build for a later one."""
 OLDEST_GLIBC = (2, 28)
 MACHINES = ("x86_64", "aarch64")
 
@@ -30,10 +31,10 @@ def problem(system, machine, libc, python, pointer_bits):  # noqa: ANN001, ANN20
             f"Kilocam needs glibc {OLDEST_GLIBC[0]}.{OLDEST_GLIBC[1]} or newer, this system has "
             f"{libc.strip() or 'another C library'}: use Debian, Ubuntu or Fedora; Alpine has none"
         )
-    if not OLDEST <= python[:2] <= NEWEST:
+    if python[:2] != PYTHON:
         return (
-            f"Kilocam needs Python 3.{OLDEST[1]} to 3.{NEWEST[1]}, '{sys.executable}' is "
-            f"{python[0]}.{python[1]}: install one of them or set KILOCAM_PYTHON=/path/to/python3"
+            f"Kilocam needs Python 3.{PYTHON[1]}, '{sys.executable}' is "
+            f"{python[0]}.{python[1]}: install it or set KILOCAM_PYTHON=/path/to/python3"
         )
     return ""
 

@@ -2,15 +2,17 @@
 # No global changes, no root.
 
 make_venv() {
-  [ -x .venv/bin/python ] && [ -x .venv/bin/pip ] && return 0
-  python="${KILOCAM_PYTHON:-python3}"
+  read -r version < .python-version
+  [ -x .venv/bin/python ] && [ -x .venv/bin/pip ] && [ -d ".venv/lib/python$version" ] && return 0
+  python="${KILOCAM_PYTHON:-$(command -v "python$version" || echo python3)}"
   command -v "$python" >/dev/null || {
-    echo "'$python' is missing: install Python 3.11 to 3.14, or set KILOCAM_PYTHON=/path/to/python3" >&2
+    echo "'$python' is missing: install Python $version, or set KILOCAM_PYTHON=/path/to/python3" >&2
     exit 1
   }
   [ -n "${KILOCAM_PYTHON:-}" ] || python=$("$python" tools/choose_python.py)
   "$python" tools/platform_check.py || exit 1
-  "$python" -m venv .venv || {
+  [ ! -x .venv/bin/pip ] || echo "making .venv anew with Python $version; install your plug-ins into it again" >&2
+  "$python" -m venv --clear .venv || {
     echo "cannot make .venv with '$python -m venv'; on Debian: apt-get install python3-venv" >&2
     exit 1
   }
@@ -33,7 +35,7 @@ install_kilocam() {
   [ "${KILOCAM_PAGE:-}" != off ] || stamp="$stamp-without-page"
   [ "$(cat "$stamp" 2>/dev/null || true)" = "$want" ] && return 0
   echo "setting up .venv (first time: a few minutes)" >&2
-  # The lock is complete. Without --no-deps, pip before 23.3 takes the newest version of a package that is needed with an extra.
+  # The lock is complete, so pip need not resolve it.
   step "installing packages" .venv/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --require-hashes -r "$lock" >&2
   step "building Kilocam" .venv/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation -e . >&2
   # Node.js has built the page. Only the tests need it again.

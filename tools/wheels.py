@@ -1,6 +1,6 @@
 """Builds the files of a release into dist/: the sources, a wheel for each CPU, a pure wheel.
 
-python3.11 -m tools.wheels
+python3.14 -m tools.wheels
 
 Zig's C compiler builds the compiled modules for both CPUs on any Linux machine, and
 `auditwheel` checks them. The tools are installed into a temporary folder.
@@ -20,7 +20,7 @@ import zipfile
 from collections.abc import Mapping
 from pathlib import Path
 
-from tools.platform_check import MACHINES, OLDEST, OLDEST_GLIBC
+from tools.platform_check import MACHINES, OLDEST_GLIBC, PYTHON
 
 ROOT = Path(__file__).parents[1]
 ZIG_STUBS = re.compile(r"__builtin_cpu_(supports|is)|target_clones")
@@ -142,11 +142,8 @@ def build_release(work: Path) -> list[Path]:
 
 
 def main() -> None:
-    # Some macros of newer headers do not count references as the oldest Python needs it.
-    if sys.version_info[:2] != OLDEST:
-        sys.exit(
-            f"wheels need the headers of Python 3.{OLDEST[1]}; run this tool with that version"
-        )
+    if sys.version_info[:2] != PYTHON:
+        sys.exit(f"wheels need the headers of Python 3.{PYTHON[1]}; run this tool with it")
     with tempfile.TemporaryDirectory(prefix="kilocam-wheels-") as work:
         try:
             files = build_release(Path(work))

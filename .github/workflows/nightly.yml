@@ -24,7 +24,7 @@ jobs:
           fetch-depth: 0 # some tests run the code of earlier releases
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version-file: .python-version
       - name: Lock the newest packages that pyproject.toml allows
         if: matrix.packages == 'newest'
         run: |

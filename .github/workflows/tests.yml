@@ -1,4 +1,4 @@
-# Runs the tests of each pull request on the oldest and the newest Python that Kilocam supports.
+# Runs the tests of each pull request.
 name: tests
 
 on:
@@ -15,14 +15,8 @@ concurrency:
 
 jobs:
   test:
-    strategy:
-      fail-fast: false
-      matrix:
-        python: ["3.11", "3.14"]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
-    env:
-      KILOCAM_PYTHON: python${{ matrix.python }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -30,7 +24,7 @@ jobs:
           fetch-depth: 0 # some tests run the code of earlier releases
       - uses: actions/setup-python@v6
         with:
-          python-version: ${{ matrix.python }}
+          python-version-file: .python-version
       - name: Lint and small tests
         run: ./test --quick
       - uses: actions/cache@v4

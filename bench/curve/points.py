@@ -83,7 +83,7 @@ class Point:
         spoken = (e for e in events if e.label == "speech" and not e.film and e.start_s >= since_s)
         self.speech_s = round(sum(each.end_s - each.start_s for each in spoken))
 
-    def keeps_quality_of(self, idle: "Point") -> bool:
+    def keeps_quality_of(self, idle: Point) -> bool:
         """Whether its number of cameras is within the capacity."""
         return (
             self.is_recorded

@@ -40,14 +40,14 @@ def find_broker() -> dict[str, Any] | None:
     """The last one counts while Mosquitto is away: without its output, Kilocam removes entities."""
     try:
         broker = json.dumps(ask_for_broker())
-    except (httpx2.HTTPError, KeyError, TypeError, ValueError):
+    except httpx2.HTTPError, KeyError, TypeError, ValueError:
         sys.stderr.write("Home Assistant names no MQTT broker; start Mosquitto, then this add-on\n")
     else:
         LAST_BROKER.touch(mode=0o600)
         LAST_BROKER.write_text(broker)
     try:
         return dict(json.loads(LAST_BROKER.read_text()))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
 
 
@@ -55,7 +55,7 @@ def own_outputs() -> list[object]:
     """Those of the settings file, which the variable for outputs would replace."""
     try:
         return list(tomllib.loads(SETTINGS.read_text("utf-8-sig")).get("stream", []))
-    except (OSError, TypeError, ValueError):
+    except OSError, TypeError, ValueError:
         return []  # Kilocam says what is wrong with the file
 
 

@@ -49,9 +49,7 @@ def _source(work: Path) -> Path:
         timeout=100,
     )
     with tarfile.open(next(work.glob("*.tar.gz"))) as archive:
-        # Debian 12's Python (3.11.2) knows no filters; what is taken out is known by its hash.
-        safe = {"filter": "data"} if hasattr(tarfile, "data_filter") else {}
-        archive.extractall(work, **safe)  # type: ignore[arg-type]  # mypy takes it for `members`
+        archive.extractall(work, filter="data")
     return next(found for found in work.iterdir() if found.is_dir())
 
 

@@ -35,7 +35,7 @@ def prepare_server(cluster: Cluster) -> None:
         ):
             try:
                 connection = await asyncpg.connect(f"{server}/{name}")
-            except (OSError, asyncpg.CannotConnectNowError):
+            except OSError, asyncpg.CannotConnectNowError:
                 return False
             for statement in filter(str.strip, part.split(";")):
                 await connection.execute(statement)

@@ -34,7 +34,7 @@ class UnusualPath:
     data: Path
     camera: str
 
-    def kilocam(self, *arguments: str, given: str = "") -> "subprocess.CompletedProcess[str]":
+    def kilocam(self, *arguments: str, given: str = "") -> subprocess.CompletedProcess[str]:
         """A command of somebody on the same machine."""
         return subprocess.run(
             [sys.executable, "-m", "kilocam", *arguments, "--data", str(self.data)],

@@ -17,7 +17,7 @@ from kilocam.recording.log import list_names
 pytestmark = pytest.mark.full
 
 
-def command(it: RunningKilocam, *words: str) -> "subprocess.CompletedProcess[str]":
+def command(it: RunningKilocam, *words: str) -> subprocess.CompletedProcess[str]:
     argv = [sys.executable, "-m", "kilocam", *words, "--config", it.config, "--data", it.data]
     return subprocess.run(argv, capture_output=True, text=True, timeout=300, check=False)
 

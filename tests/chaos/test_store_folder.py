@@ -77,7 +77,7 @@ def live_through_outage(it: RunningKilocam, cause: str) -> None:
     assert cause in problems(it)
 
 
-def command(it: RunningKilocam, name: str) -> "subprocess.CompletedProcess[str]":
+def command(it: RunningKilocam, name: str) -> subprocess.CompletedProcess[str]:
     argv = [sys.executable, "-m", "kilocam", name, "--config", it.config, "--data", it.data]
     return subprocess.run(argv, capture_output=True, text=True, timeout=300, check=False)
 

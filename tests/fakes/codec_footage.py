@@ -34,12 +34,12 @@ def write_film(file: Path, video: str, audio: str = "", *, seconds: int = 7) -> 
     encoder, pixels, options = VIDEO_ENCODERS[video]
     with av.open(str(file), "w") as out:
         pictures = out.add_stream(encoder, rate=FPS, options=options)
-        pictures.width, pictures.height, pictures.pix_fmt = 320, 96, pixels
+        pictures.cctx.width, pictures.cctx.height, pictures.cctx.pix_fmt = 320, 96, pixels
         rate = _AUDIO_RATES.get(audio, 8000)
         coder = encoder_options(audio)
         sound = out.add_stream(audio, rate, coder, layout="mono") if audio else None
         if audio == "g723_1":
-            sound.bit_rate = 6300
+            sound.cctx.bit_rate = 6300
         spec = PatternSpec(width=320, height=96, fps=FPS, seconds=seconds)
         for number, picture in enumerate(draw_pattern(spec)):
             drawn = av.VideoFrame.from_ndarray(picture, format="rgb24")

@@ -158,5 +158,5 @@ def record(name: str, units: Sequence[bytes], *, codec: str = "h264") -> Recordi
 
 def pictures_of(file: Path, first: int, count: int, step: int = 1) -> Iterator[VideoFrame]:
     with av.open(str(file)) as container:
-        container.streams.video[0].thread_count = 1
+        container.streams.video[0].cctx.thread_count = 1
         yield from islice(container.decode(video=0), first, first + count * step, step)

@@ -28,7 +28,7 @@ def write_film(path: Path, pictures: Iterable[Image.Image], pcm: np.ndarray | No
         )
         for number, picture in enumerate(pictures):
             if not number:
-                video.width, video.height = picture.size
+                video.cctx.width, video.cctx.height = picture.size
             out.mux(video.encode(av.VideoFrame.from_image(picture)))
             if audio is not None:
                 part = pcm.reshape(-1, 1, RATE // FPS)[number]

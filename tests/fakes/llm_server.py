@@ -171,7 +171,7 @@ class ModelServer:
                 act = self.script[0] if len(self.script) == 1 else self.script.popleft()
                 _ASKED.set(self.asked[-1])
                 await act(writer)
-        except (asyncio.IncompleteReadError, ConnectionError):
+        except asyncio.IncompleteReadError, ConnectionError:
             pass
 
 

@@ -6,7 +6,6 @@ import uuid
 from collections.abc import Callable, Iterable
 from functools import cache
 from pathlib import Path
-from typing import TypeVar
 
 import av
 from blake3 import blake3
@@ -14,10 +13,8 @@ from testlib.requirements import cache_of_tests
 
 from kilocam.media import codecs as media
 
-T = TypeVar("T")
 
-
-def encode_once(encode: Callable[..., T], *arguments: object, content: Iterable[bytes]) -> T:
+def encode_once[T](encode: Callable[..., T], *arguments: object, content: Iterable[bytes]) -> T:
     """Call `encode`, unless that was done with the same source code, PyAV and `content`.
 
     `content` must have all that the result depends on. The result consists of built-in types.

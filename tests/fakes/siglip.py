@@ -1,8 +1,9 @@
 """The real SigLIP2 for tests that show it the same pictures again; each takes up to a second."""
 
+from typing import override
+
 from blake3 import blake3
 from testlib.large_models import large_models_directory
-from typing_extensions import override
 
 from kilocam.analysis.enrichments.embeddings.image_model import Floats, ObjectEmbedder, Pixels
 from kilocam.analysis.models.manifest import load_model

@@ -44,7 +44,7 @@ class SnapshotCamera:
         return f"http://{login}@127.0.0.1:{self.port}{rest}"
 
     @asynccontextmanager
-    async def serving(self, tls: ssl.SSLContext | None = None) -> AsyncIterator["SnapshotCamera"]:
+    async def serving(self, tls: ssl.SSLContext | None = None) -> AsyncIterator[SnapshotCamera]:
         async with listening(self._serve, ssl=tls) as self.port:
             yield self
 

@@ -184,13 +184,13 @@ class InjectedSql:
             connection.terminate()
         return leaks
 
-    async def _sees_its_own(self, connection: "asyncpg.Connection[Any]", proof: str) -> list[str]:
+    async def _sees_its_own(self, connection: asyncpg.Connection[Any], proof: str) -> list[str]:
         async with _own_transaction(connection, proof):
             notes = [row["note"] for row in await connection.fetch("select note from sighting")]
         return [] if notes == [OWN_WORD] else [f"mallory's own rows look like {notes}"]
 
     async def _try(
-        self, connection: "asyncpg.Connection[Any]", proof: str, prelude: str, statement: str
+        self, connection: asyncpg.Connection[Any], proof: str, prelude: str, statement: str
     ) -> str:
         """What came out, errors and all; undone, so that the next attempt finds the same."""
         output = ""
@@ -224,7 +224,7 @@ class InjectedSql:
             await admin.close()
 
 
-async def _run(connection: "asyncpg.Connection[Any]", statement: str) -> str:
+async def _run(connection: asyncpg.Connection[Any], statement: str) -> str:
     if statement.startswith("copy"):
         pieces: list[bytes] = []
 
@@ -250,7 +250,7 @@ def _all_of(error: asyncpg.PostgresError) -> str:
 
 @asynccontextmanager
 async def _own_transaction(
-    connection: "asyncpg.Connection[Any]", proof: str, *, keep: bool = False
+    connection: asyncpg.Connection[Any], proof: str, *, keep: bool = False
 ) -> AsyncIterator[None]:
     await connection.execute("begin")
     try:

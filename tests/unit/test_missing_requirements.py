@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from testlib.requirements import cache_of_tests
-from tools import test_requirements
+from tools import platform_check, test_requirements
 from tools.test_requirements import describe_missing
 
 from kilocam.analysis import cache_directory
@@ -64,10 +64,12 @@ def test_tests_use_their_own_cache():
 
 
 @pytest.mark.parametrize("bound", [r">=3\.(\d+)", r"<3\.(\d+)"])
-def test_workflow_has_the_oldest_and_the_newest_python(bound):
+def test_workflow_has_the_only_allowed_python(bound):
     allowed = re.search(r'requires-python = "(.*)"', (ROOT / "pyproject.toml").read_text())[1]
     minor = int(re.search(bound, allowed)[1]) - bound.startswith("<")
-    assert f'"3.{minor}"' in (ROOT / ".github/workflows/tests.yml").read_text()
+    assert (ROOT / ".python-version").read_text() == f"3.{minor}\n"
+    assert (3, minor) == platform_check.PYTHON
+    assert "file: .python-version" in (ROOT / ".github/workflows/tests.yml").read_text()
 
 
 def test_plan_names_what_will_be_installed(monkeypatch):

@@ -7,7 +7,7 @@ import pytest
 from tools.wheels import ROOT, ReleaseError, check_contents, check_sources
 
 PAGE, SOURCE, MODULE = "kilocam/api/web/static/index.html", "kilocam/_a.c", "kilocam/_a.abi3.so"
-COMPILED, PURE = "k-1-cp311-abi3-manylinux_2_28_aarch64.whl", "k-1-py3-none-any.whl"
+COMPILED, PURE = "k-1-cp314-abi3-manylinux_2_28_aarch64.whl", "k-1-py3-none-any.whl"
 
 
 def make_wheel(path: Path, *names: str) -> Path:

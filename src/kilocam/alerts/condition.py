@@ -272,7 +272,7 @@ class Condition(BaseModel):
         """Whether `direction` fits the hit of a rule; only lines have one."""
         return kind != "line" or self.direction in ("", direction)
 
-    def plain_condition(self) -> "Condition":
+    def plain_condition(self) -> Condition:
         """Only the fields of this class, without those of a rule."""
         return Condition.model_construct(**{e: getattr(self, e) for e in Condition.model_fields})
 

@@ -4,7 +4,7 @@ from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, 
 from dataclasses import dataclass, field
 from datetime import tzinfo
 from functools import cached_property
-from typing import Generic, TypeVar
+from typing import Final
 
 from kilocam.alerts.condition import Condition
 from kilocam.core import Span, group_values
@@ -44,25 +44,28 @@ class Watch:
         return frozenset(stored_labels(self.condition.excluded_classes))
 
 
-_Watch_co = TypeVar("_Watch_co", bound=Watch, covariant=True)
-
-
-class Watches(Generic[_Watch_co]):
+class Watches[WatchT: Watch]:
     """Watches with an index by camera and by group, so that an event meets only its own."""
 
-    def __init__(self, watches: Iterable[_Watch_co] = ()) -> None:
-        self.all: Sequence[_Watch_co] = list(watches)
-        self.by_name: Mapping[str, _Watch_co] = {each.name: each for each in self.all}
-        self._everywhere = [e for e in self.all if not (e.condition.cameras or e.condition.groups)]
-        self._by_camera = group_values((id_, e) for e in self.all for id_ in e.condition.cameras)
-        self._by_group = group_values((name, e) for e in self.all for name in e.condition.groups)
+    def __init__(self, watches: Iterable[WatchT] = ()) -> None:
+        self.all: Final[Sequence[WatchT]] = list(watches)
+        self.by_name: Final[Mapping[str, WatchT]] = {each.name: each for each in self.all}
+        self._everywhere: Final[Sequence[WatchT]] = [
+            e for e in self.all if not (e.condition.cameras or e.condition.groups)
+        ]
+        self._by_camera: Final[Mapping[str, Sequence[WatchT]]] = group_values(
+            (id_, e) for e in self.all for id_ in e.condition.cameras
+        )
+        self._by_group: Final[Mapping[str, Sequence[WatchT]]] = group_values(
+            (name, e) for e in self.all for name in e.condition.groups
+        )
 
     @property
     def has_groups(self) -> bool:
         """Whether `at` needs the groups of a camera."""
         return bool(self._by_group)
 
-    def at(self, camera: str, groups: Collection[str]) -> Collection[_Watch_co]:
+    def at(self, camera: str, groups: Collection[str]) -> Collection[WatchT]:
         """Those that watch a camera."""
         by_group = (each for group in groups for each in self._by_group.get(group, ()))
         return dict.fromkeys([*self._everywhere, *self._by_camera.get(camera, ()), *by_group])

@@ -67,16 +67,16 @@ class SavedSearchStore:
         """Tenants whose searches from earlier releases are up to date."""
 
     @property
-    def of_central(self) -> "SavedSearchStore":
+    def of_central(self) -> SavedSearchStore:
         """A region's copies of the central server's searches. Each store shows only its own."""
         return self._of_origin("central")
 
     @property
-    def of_rules(self) -> "SavedSearchStore":
+    def of_rules(self) -> SavedSearchStore:
         """The searches that check pictures for notification rules, named by the rule's id."""
         return self._of_origin("rule")
 
-    def _of_origin(self, origin: Origin) -> "SavedSearchStore":
+    def _of_origin(self, origin: Origin) -> SavedSearchStore:
         view = copy(self)
         view._origin = origin
         return view

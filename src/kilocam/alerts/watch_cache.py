@@ -4,7 +4,7 @@ import json
 import logging
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from kilocam.alerts.condition import CONDITION_VERSION, Condition
 from kilocam.alerts.match import Watch, Watches
@@ -16,7 +16,6 @@ from kilocam.core.failures import TASK_FAILING, LastingFailure
 _MAX_WATCHES = 100_000
 """Of all tenants."""
 _REPORT_S = 120
-_Watch = TypeVar("_Watch", bound=Watch)
 Json = Mapping[str, Any]
 """`Any`: stored JSON."""
 _log = logging.getLogger(__name__)
@@ -57,14 +56,14 @@ def parse_condition(stored: Json) -> Condition:
 
 
 @dataclass(frozen=True, slots=True)
-class _Loaded(Generic[_Watch]):
+class _Loaded[WatchT: Watch]:
     version: str | None = None
-    by_text: Mapping[str, _Watch] = field(default_factory=dict)
+    by_text: Mapping[str, WatchT] = field(default_factory=dict)
     problems: Mapping[str, str] = field(default_factory=dict)
-    watches: Watches[_Watch] = field(default_factory=Watches)
+    watches: Watches[WatchT] = field(default_factory=Watches)
 
 
-class WatchCache(Generic[_Watch]):
+class WatchCache[WatchT: Watch]:
     """Parses each row once. A row that cannot be read is left out, and shows in Health.
 
     Args:
@@ -73,13 +72,13 @@ class WatchCache(Generic[_Watch]):
         parse: raises `ConfigError` or `ValueError`.
     """
 
-    def __init__(self, version_sql: str, rows_sql: str, parse: Callable[[Json], _Watch]) -> None:
+    def __init__(self, version_sql: str, rows_sql: str, parse: Callable[[Json], WatchT]) -> None:
         self._version_sql = version_sql
         self._rows_sql = rows_sql
         self._parse = parse
-        self._tenants = Cache[str, _Loaded[_Watch]](_MAX_WATCHES)
+        self._tenants = Cache[str, _Loaded[WatchT]](_MAX_WATCHES)
 
-    async def load(self, transaction: Transaction, tenant: str) -> Watches[_Watch]:
+    async def load(self, transaction: Transaction, tenant: str) -> Watches[WatchT]:
         """The present watches; the same object while none changes."""
         loaded = self._tenants.get(tenant) or _Loaded()
         version = await transaction.fetchval(self._version_sql, tenant)
@@ -91,7 +90,7 @@ class WatchCache(Generic[_Watch]):
                     by_text[text] = loaded.by_text.get(text) or self._parse(json.loads(text))
                 except ConfigError as error:
                     problems[row["name"]] = str(error)
-                except (ValueError, TypeError):  # their text may quote a secret
+                except ValueError, TypeError:  # their text may quote a secret
                     problems[row["name"]] = "it cannot be read: upgrade Kilocam, or remove it"
             loaded = _Loaded(version, by_text, problems, Watches(by_text.values()))
             self._tenants.put(tenant, loaded, size=1 + len(by_text))

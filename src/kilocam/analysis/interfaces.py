@@ -1,7 +1,7 @@
 """Interfaces that the analysis service needs; `kilocam.run.roles` passes in the implementations."""
 
 from collections.abc import AsyncGenerator, Mapping, Sequence
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from kilocam.analysis.detection.motion.motion_detection import Grey
 from kilocam.analysis.detection.pixel_blocks import PixelBlocks
@@ -17,9 +17,6 @@ from kilocam.events.kinds.analysis_results import (
     UnwrittenResults,
     WindowResult,
 )
-
-TaskT_contra = TypeVar("TaskT_contra", contravariant=True)
-OutcomeT_co = TypeVar("OutcomeT_co", covariant=True)
 
 
 class WindowSource(Protocol):
@@ -43,10 +40,10 @@ class WindowSource(Protocol):
         """The messages after a position; None if there are none."""
 
 
-class TaskWorkers(Protocol[TaskT_contra, OutcomeT_co]):
+class TaskWorkers[TaskT, OutcomeT](Protocol):
     """Processes that run tasks of one kind (`WorkerPool`)."""
 
-    async def do(self, task: TaskT_contra) -> OutcomeT_co:
+    async def do(self, task: TaskT) -> OutcomeT:
         """Run a task.
 
         Raises:

@@ -10,7 +10,6 @@ from dataclasses import dataclass
 from functools import cached_property, partial
 from itertools import chain, groupby, islice
 from operator import itemgetter
-from typing import TypeAlias, TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
@@ -40,9 +39,8 @@ from kilocam.media.codecs.grey import reduce_luma
 from kilocam.media.codecs.hwaccel import DecoderSelector, device_decoder
 from kilocam.media.rtsp import AccessUnit, AccessUnitReader, UnitKind
 
-EncodedPicture: TypeAlias = tuple[Sample, PictureFormat]
+type EncodedPicture = tuple[Sample, PictureFormat]
 """The times of the sample are microseconds of wall time."""
-_KeyFrame = TypeVar("_KeyFrame", bound=Picture)
 _KEY = int(PieceFlag.KEY)
 _MIN_DEVICE_BYTES = 60_000
 """A smaller key frame takes only a few milliseconds in software."""
@@ -189,12 +187,12 @@ class PictureReader:
             if is_due or sample.key:
                 due_us = sample.pts + every_us
 
-    def _read(
+    def _read[KeyFrame: Picture](
         self,
         footage: StoredPieces,
         from_us: int,
-        decode_key_frame: Callable[[Sample, PictureFormat], _KeyFrame],
-    ) -> Iterator[_KeyFrame | StoredPicture]:
+        decode_key_frame: Callable[[Sample, PictureFormat], KeyFrame],
+    ) -> Iterator[KeyFrame | StoredPicture]:
         encoded = _encoded_pictures(footage)
         usual = usual_key_frame(footage)
         if usual is not None and usual[0].pts >= from_us:

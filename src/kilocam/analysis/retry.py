@@ -7,7 +7,7 @@ import time
 from collections import Counter
 from collections.abc import Awaitable, Callable
 from enum import Enum, auto
-from typing import Final, TypeVar
+from typing import Final
 
 from kilocam.analysis.errors import FootageAwayError, FootageError
 from kilocam.analysis.pictures import PieceSource, StoredPieces
@@ -22,8 +22,6 @@ MAX_ATTEMPTS = 5
 """Attempts to store optional results, which are lost after that."""
 _PARTIAL_WAIT_S = 0.02
 """The wait if only one shard is away: the work of other tenants stands in the same queues."""
-
-_T = TypeVar("_T")
 
 
 class AttemptOutcome(Enum):
@@ -61,7 +59,7 @@ class AwayRetry:
         self._wait_s, self._longest_s, self._every_s = wait_s, longest_s, every_s
         self._began_s = -math.inf
 
-    async def run(self, call: Callable[[], Awaitable[_T]]) -> _T:
+    async def run[T](self, call: Callable[[], Awaitable[T]]) -> T:
         """Call until the footage is there; raises the last `FootageAwayError` if it stays away."""
         while True:
             try:
@@ -89,7 +87,7 @@ class Retry:
         self.retries: Counter[str] = Counter()
         """Number of repeated calls, by operation."""
 
-    async def attempt(self, operation: str, call: Awaitable[_T]) -> _T | AttemptOutcome:
+    async def attempt[T](self, operation: str, call: Awaitable[T]) -> T | AttemptOutcome:
         """Await the call; after a temporary failure wait and return `FAILED`.
 
         Raises:
@@ -98,7 +96,7 @@ class Retry:
         try:
             async with asyncio.timeout(self._timeout_s):
                 result = await call
-        except (ResultDeferred, ResultRejected):
+        except ResultDeferred, ResultRejected:
             raise
         except TEMPORARY_ERRORS as error:
             await self.wait_after_failure(operation, error)
@@ -107,9 +105,9 @@ class Retry:
             delay.succeeded()
         return result
 
-    async def attempt_repeatedly(
-        self, operation: str, call: Callable[[], Awaitable[_T]]
-    ) -> _T | AttemptOutcome:
+    async def attempt_repeatedly[T](
+        self, operation: str, call: Callable[[], Awaitable[T]]
+    ) -> T | AttemptOutcome:
         """Call up to `MAX_ATTEMPTS` times; `FAILED` if every attempt failed.
 
         Raises:

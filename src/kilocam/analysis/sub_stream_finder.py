@@ -124,7 +124,7 @@ class SubStreamFinder:
                 return FoundSubStream(url=url, source=source, picture=sub, fit=fit)
         return None
 
-    async def _addresses(self) -> AsyncGenerator[tuple[AddressSource, str], None]:
+    async def _addresses(self) -> AsyncGenerator[tuple[AddressSource, str]]:
         """The brands are first: ONVIF may have other users, and would count a failed login."""
         by_brand = addresses_by_brand(self._bare_url)
         for address in by_brand:

@@ -5,11 +5,10 @@ from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, field
 from datetime import UTC, tzinfo
 from pathlib import Path
-from typing import Any
+from typing import Any, override
 
 from fastapi import Depends, FastAPI
 from starlette.types import ASGIApp
-from typing_extensions import override
 
 from kilocam import __version__
 from kilocam.api.access_log import AccessLogMiddleware, RequestMetrics

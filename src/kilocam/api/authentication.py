@@ -61,7 +61,7 @@ class CallerAuthenticator:
         """
         try:
             principal, until_us, session = await self._principal(request)
-        except (Problem, Unauthenticated):
+        except Problem, Unauthenticated:
             self._limit.take(client_address(request))
             raise
         self._limit.take(f"{principal.tenant} {principal.subject}")

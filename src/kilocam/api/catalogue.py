@@ -15,7 +15,7 @@ from collections.abc import (
     Sequence,
 )
 from dataclasses import dataclass, replace
-from typing import Annotated, Any, Generic, TypeVar, get_type_hints
+from typing import Annotated, Any, get_type_hints
 
 from pydantic import BaseModel, Field
 from pydantic.fields import FieldInfo
@@ -72,8 +72,6 @@ Body = Callable[[], Awaitable[bytes]]
 """Reads the body of a request, when the endpoint needs it."""
 BodyStream = Callable[[], tuple[int, AsyncIterator[bytes]]]
 """Gives the size of a large body, and its bytes as they arrive."""
-In = TypeVar("In", bound=BaseModel)
-Out = TypeVar("Out")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -132,7 +130,9 @@ class _Terms:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Endpoint(_Terms, Generic[In, Out]):
+class Endpoint[In: BaseModel, Out](
+    _Terms,
+):
     """An endpoint of the API.
 
     Attributes:
@@ -146,7 +146,7 @@ class Endpoint(_Terms, Generic[In, Out]):
     takes: type[In]
     gives: type[Out]
     call: Callable[[Caller, In], Awaitable[Out]]
-    stream: Callable[[Caller, In], AsyncGenerator[tuple[str, str], None]] | None = None
+    stream: Callable[[Caller, In], AsyncGenerator[tuple[str, str]]] | None = None
     begin: Callable[[Caller, In], Awaitable[BaseModel]] | None = None
 
     def authorise(self, caller: Caller, given: Mapping[str, object]) -> Caller:
@@ -219,9 +219,6 @@ class Catalogue:
         return iter(self._endpoints.values())
 
 
-_Method = TypeVar("_Method", bound=Callable[[Any, Caller, Any], Awaitable[object]])
-
-
 @dataclass(frozen=True, kw_only=True)
 class _Declaration(_Terms):
     """Declares a method of an `EndpointSet` as the `call` of an `Endpoint`.
@@ -232,10 +229,12 @@ class _Declaration(_Terms):
 
     takes: type[BaseModel] | None = None
     gives: type | None = None
-    stream: Callable[[Any], Callable[..., AsyncGenerator[tuple[str, str], None]]] | None = None
+    stream: Callable[[Any], Callable[..., AsyncGenerator[tuple[str, str]]]] | None = None
     begin: Callable[[Any], Callable[..., Awaitable[BaseModel]] | None] | None = None
 
-    def __call__(self, method: _Method) -> _Method:
+    def __call__[Method: Callable[[Any, Caller, Any], Awaitable[object]]](
+        self, method: Method
+    ) -> Method:
         fields = {name: value for name, value in vars(self).items() if value is not None}
         vars(method).setdefault("declarations", []).insert(0, fields)
         return method

@@ -10,7 +10,7 @@ the limits. They are checked before any validator sees the text, as validators m
 import difflib
 import re
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from pydantic import BaseModel, GetJsonSchemaHandler, ValidationError
 from pydantic.fields import FieldInfo
@@ -49,7 +49,6 @@ _ALLOWED_FOR_FILES = frozenset(
     {"t", "ts", "time", "timestamp", "cache", "nocache", "cb", "rand", "random"}
 )
 """Dashboards add these to the URL of a picture to load it again."""
-_M = TypeVar("_M", bound=BaseModel)
 _UNSTORABLE = re.compile("[\0\ud800-\udfff]")
 """Postgres stores no NUL, and UTF-8 has no half surrogate pairs."""
 
@@ -126,7 +125,7 @@ async def call_endpoint(
     return await endpoint.run(caller, taken)
 
 
-def parse_input(takes: type[_M], given: Mapping[str, Any]) -> _M:
+def parse_input[M: BaseModel](takes: type[M], given: Mapping[str, Any]) -> M:
     """Check input that has the field names of REST.
 
     Raises:
@@ -202,7 +201,7 @@ async def _json_body(request: Request) -> object:
     """The body as the framework has parsed it; it refuses others by itself."""
     try:
         return await request.json()
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
 
 

@@ -6,13 +6,12 @@ with the first message, because the SDK takes a second and 18 MB.
 
 import asyncio
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, override
 
 from fastapi import FastAPI
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
-from typing_extensions import override
 
 from kilocam.api.authentication import CallerAuthenticator, refuse_cross_site
 from kilocam.api.catalogue import Catalogue
@@ -130,7 +129,7 @@ class McpEndpoint(RouteSet):
         finally:
             self._running -= 1
 
-    def _load_servers(self) -> "dict[bool, Server[Any]]":
+    def _load_servers(self) -> dict[bool, Server[Any]]:
         from kilocam.api.mcp_compact import CompactTools
         from kilocam.api.mcp_tools import McpTools
 

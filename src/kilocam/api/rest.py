@@ -6,7 +6,7 @@ import logging
 import string
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from functools import partial
-from typing import Annotated, Any
+from typing import Annotated, Any, override
 
 from fastapi import Body, Depends, FastAPI, Header, Path, Query
 from pydantic import BaseModel, create_model
@@ -15,7 +15,6 @@ from starlette.convertors import PathConvertor, register_url_convertor
 from starlette.requests import ClientDisconnect, Request
 from starlette.responses import JSONResponse, Response, StreamingResponse
 from starlette.types import Send
-from typing_extensions import override
 
 from kilocam.api.authentication import CallerAuthenticator
 from kilocam.api.byte_ranges import choose_part, wait_for_body

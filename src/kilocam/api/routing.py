@@ -8,13 +8,12 @@ import inspect
 import threading
 from collections.abc import Awaitable, Callable
 from functools import partial, wraps
-from typing import Any, Self
+from typing import Any, Self, override
 
 from fastapi import FastAPI
 from fastapi.routing import APIRoute
 from starlette.routing import Match, compile_path
 from starlette.types import Scope
-from typing_extensions import override
 
 _Handler = Callable[..., Awaitable[Any]]  # `Any`: FastAPI reads the real types
 _building = threading.RLock()

@@ -7,7 +7,7 @@ when they reconnect.
 import asyncio
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Iterator
 from contextlib import aclosing, contextmanager, suppress
-from typing import Any, TypeVar
+from typing import Any
 
 from fastapi import FastAPI
 from pydantic import BaseModel
@@ -24,12 +24,11 @@ SSE_CONTENT = {"content": {"text/event-stream": {"schema": {"type": "string"}}}}
 KEEPALIVE_S = 15.0
 """Without events, a keepalive is sent at this interval: proxies close silent connections."""
 MAX_LISTENERS = 500
-SseEvents = AsyncGenerator[tuple[str, str], None]
+SseEvents = AsyncGenerator[tuple[str, str]]
 """Names and JSON."""
 _MEDIA_TYPE = "text/event-stream"
 _AccessCheck = Callable[[], Awaitable[object]]
 """Raises when the session or token has ended."""
-_T = TypeVar("_T")
 
 
 class ClientDisconnected(Exception):
@@ -106,7 +105,7 @@ def format_keepalive(position: object, comment: str = "nothing new") -> str:
     return f": {comment}\nid: {position}\n\n"
 
 
-def sse_response(events: AsyncGenerator[str, None], check_access: _AccessCheck) -> Response:
+def sse_response(events: AsyncGenerator[str], check_access: _AccessCheck) -> Response:
     """Send formatted events as they come, until `check_access` or `events` raises."""
     return StreamingResponse(
         _send_while_allowed(events, check_access),
@@ -130,7 +129,7 @@ async def endpoint_sse_response(
 
 
 async def _send_while_allowed(
-    events: AsyncGenerator[str, None], check_access: _AccessCheck
+    events: AsyncGenerator[str], check_access: _AccessCheck
 ) -> AsyncIterator[str]:
     async with aclosing(events):
         with suppress(KilocamError):  # the answer has begun; the next request gets the error
@@ -139,7 +138,7 @@ async def _send_while_allowed(
                 yield event
 
 
-async def _format_events(first: tuple[str, str], events: SseEvents) -> AsyncGenerator[str, None]:
+async def _format_events(first: tuple[str, str], events: SseEvents) -> AsyncGenerator[str]:
     coming: asyncio.Future[tuple[str, str] | None] | None = None
     event: tuple[str, str] | None = first
     try:
@@ -164,7 +163,7 @@ async def _first(events: SseEvents) -> tuple[str, str]:
         raise
 
 
-async def run_until_disconnect(request: Request, working: Coroutine[Any, Any, _T]) -> _T:
+async def run_until_disconnect[T](request: Request, working: Coroutine[Any, Any, T]) -> T:
     """The result of `working`, which is cancelled if the client disconnects.
 
     Raises:

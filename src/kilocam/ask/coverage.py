@@ -78,7 +78,7 @@ class UnanalysedAudio:
         """Whether it is more than the normal delay."""
         return self.duration_us > NORMAL_LAG_US
 
-    def within(self, from_us: int, to_us: int) -> "UnanalysedAudio":
+    def within(self, from_us: int, to_us: int) -> UnanalysedAudio:
         """Return the part in [from_us, to_us); it has no length if there is none."""
         from_us = max(self.from_us, from_us)
         return replace(self, from_us=from_us, to_us=max(from_us, min(self.to_us, to_us)))

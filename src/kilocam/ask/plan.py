@@ -176,7 +176,7 @@ class QuestionPlan:
     """The words for `hours` can also mean other times, so an alert must name its reading."""
     min_seconds: int = 0
     """Objects must stay so long."""
-    versus: "QuestionPlan | None" = None
+    versus: QuestionPlan | None = None
     """The other side of `COMPARE`; it differs in time, cameras or classes."""
     unit: Literal["hour", "day", "camera"] = "hour"
     """What `BUSIEST` looks for."""
@@ -200,7 +200,7 @@ class QuestionPlan:
     """The parts of an alert's condition that no other field has, such as the hit of a rule."""
     per: Literal["", "hour", "day", "camera"] = ""
     """`COUNT` gives a number for each; with `fewest`, it asks for those without any."""
-    related: "RelatedEvent | None" = None
+    related: RelatedEvent | None = None
     changes: bool = False
     """A box must change to its state: "was it opened?", not "was it open?"."""
 

@@ -181,7 +181,7 @@ class QuestionReader:
         text = join_parts(text if text[-1] in ".?'" else f"{text}.", self.note or more * may_help)
         near = _list_near_questions(sentence, self._parser.context, is_alert=self.is_request)
         has_sentence = 0 < len(self._typed) <= MAX_LENGTH
-        for question in await asyncio.to_thread(list[str], near) if has_sentence else ():
+        for question in await asyncio.to_thread(lambda: list(near)) if has_sentence else ():
             with suppress(InvalidEventRequest):
                 if (await self._parser.parse(question, self.language)).remainder:
                     continue  # a part of its time was not read
@@ -226,7 +226,7 @@ class QuestionReader:
             query = parse_query(
                 text, cameras=finder.cameras, now_us=finder.now_us, zone_names=self._zone_names
             )
-        except (InvalidEventRequest, UnreadTime, SeparateTimes):
+        except InvalidEventRequest, UnreadTime, SeparateTimes:
             return None
         query = without_fillers(query)
         return query if query.from_us is None and not query.exclusion_word else None

@@ -130,7 +130,7 @@ class AskService:
                         return finish(
                             await self._answer(question, await _read(reader), reader, finder)
                         )
-        except (TimeoutError, TooManyCalls):
+        except TimeoutError, TooManyCalls:
             with use_language(language):
                 reply = _refusal(
                     translate(

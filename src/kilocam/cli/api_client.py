@@ -37,7 +37,7 @@ def one_line(text: object) -> str:
 def table_lines(rows: Sequence[Sequence[str]]) -> list[str]:
     """The rows with their columns aligned."""
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
+    return ["  ".join(map(str.ljust, row, widths, strict=False)).rstrip() for row in rows]
 
 
 class ApiClient:
@@ -57,7 +57,7 @@ class ApiClient:
         self._opener = urllib.request.build_opener(urllib.request.ProxyHandler(proxies))
 
     @classmethod
-    def from_options(cls, server: str | None, token: str | None, data: Path) -> "ApiClient":
+    def from_options(cls, server: str | None, token: str | None, data: Path) -> ApiClient:
         """A client from options; missing ones are read from the data directory.
 
         Raises:
@@ -166,5 +166,5 @@ def _is_on_this_machine(server: str, own_address: str) -> bool:
 def _detail(error: urllib.error.HTTPError) -> str:
     try:
         return str(json.loads(error.read())["detail"])
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return f"the server answered {error.code} {error.reason}"

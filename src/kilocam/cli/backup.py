@@ -208,7 +208,7 @@ def read_backup(folder: Path) -> Backup:
             shards=dict(about.get("shards", {})),
             footage_bytes=about["footage_bytes"],
         )
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         raise ConfigError(
             f"{folder} is not a complete backup of Kilocam: name the folder that contains {_ABOUT}"
         ) from None

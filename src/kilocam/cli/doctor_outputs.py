@@ -47,7 +47,7 @@ def _runs_without_sender(installation: Installation) -> bool:
     run = installation.data.run
     try:
         return running_supervisor(run) is not None and "streams-0" not in read_readiness(run)
-    except (OSError, ValueError, KeyError):
+    except OSError, ValueError, KeyError:
         return False
 
 

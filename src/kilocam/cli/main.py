@@ -7,9 +7,9 @@ import os
 import sys
 from itertools import pairwise
 from pathlib import Path
+from typing import override
 
 import click
-from typing_extensions import override
 
 from kilocam import __version__
 from kilocam.core import ConfigError, KilocamError

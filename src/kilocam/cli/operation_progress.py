@@ -42,8 +42,8 @@ def wait_for_operation(
 
 
 async def watch_operation(
-    store: "OperationStore", record: "OperationRecord", subject: str
-) -> "OperationRecord":
+    store: OperationStore, record: OperationRecord, subject: str
+) -> OperationRecord:
     """The same for a command that uses the database; the operation goes on after Ctrl-C."""
     last = record
     with ProgressLine() as line:

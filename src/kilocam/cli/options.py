@@ -3,14 +3,11 @@
 from collections.abc import Callable
 from functools import wraps
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import click
 
 from kilocam.cli.api_client import ApiClient
-
-Command = TypeVar("Command", bound=Callable[..., Any])
-"""The function of a command; `Any`: each has other options."""
 
 json_option = click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 tenant_option = click.option("--tenant", help="Tenant, for tokens that are valid for all tenants.")
@@ -28,21 +25,23 @@ token_option = click.option(
 )
 
 
-def default_option(
+def default_option[Command: Callable[..., Any]](
     name: str, kind: Any, default: object, text: str
 ) -> Callable[[Command], Command]:
     """An option whose help shows its default; `kind` is any type that click takes."""
     return click.option(name, type=kind, default=default, show_default=True, help=text)
 
 
-def data_option(
+def data_option[Command: Callable[..., Any]](
     text: str = "Data directory.", *, checks: bool = True
 ) -> Callable[[Command], Command]:
     """`--data`, the data directory. Without `checks`, the command refuses one of another user."""
     return default_option("--data", click.Path(path_type=Path, readable=checks), Path("data"), text)
 
 
-def config_option(text: str = "Settings file (TOML).") -> Callable[[Command], Command]:
+def config_option[Command: Callable[..., Any]](
+    text: str = "Settings file (TOML).",
+) -> Callable[[Command], Command]:
     """`--config`, the settings file."""
     return click.option("--config", type=click.Path(path_type=Path, dir_okay=False), help=text)
 

@@ -76,7 +76,7 @@ def _cameras_without_sub_stream(client: ApiClient, tenant: str | None) -> Iterat
             yield camera
 
 
-def examine_sub_streams(settings: "Settings", data: Path) -> Iterator[CheckResult]:
+def examine_sub_streams(settings: Settings, data: Path) -> Iterator[CheckResult]:
     """Name the cameras whose main stream is analysed, without connecting to one."""
     # Only `doctor` needs these; they would slow down each camera command.
     from kilocam.core.data_dir import DataDir

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial, wraps
 from types import MethodType
-from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, overload
+from typing import Any, Concatenate, Self, overload
 from urllib.parse import quote
 
 import httpx2
@@ -16,8 +16,6 @@ import httpx2
 from kilocam.core import KilocamError
 from kilocam.core.network.streamed_answer import EVENT_STREAM, STREAMED_PATHS, read_outcome
 
-_P = ParamSpec("_P")
-_R = TypeVar("_R")
 _Json = dict[str, Any]
 
 
@@ -73,24 +71,24 @@ class AsyncTransport:
 
 
 @dataclass(frozen=True)
-class RemoteMethod(Generic[_P, _R]):
+class RemoteMethod[**P, R]:
     """A method with the signature of `declared` that sends a request; `headers` are by argument."""
 
     method: str
     path: str
     headers: Mapping[str, str]
     is_async: bool
-    declared: Callable[Concatenate[Any, _P], _R]
+    declared: Callable[Concatenate[Any, P], R]
 
     @overload
-    def __get__(self, client: SyncTransport, owner: type) -> Callable[_P, _R]: ...
+    def __get__(self, client: SyncTransport, owner: type) -> Callable[P, R]: ...
     @overload
     def __get__(
         self, client: AsyncTransport, owner: type
-    ) -> Callable[_P, Coroutine[Any, Any, _R]]: ...
+    ) -> Callable[P, Coroutine[Any, Any, R]]: ...
     def __get__(self, client: SyncTransport | AsyncTransport | None, owner: type) -> Any:
         @wraps(self.declared)
-        def call(client: Any, /, *positional: _P.args, **given: _P.kwargs) -> Any:
+        def call(client: Any, /, *positional: P.args, **given: P.kwargs) -> Any:
             self.declared(client, *positional, **given)  # raises TypeError for wrong arguments
             return client._send(self._request(given))
 
@@ -113,9 +111,9 @@ class RemoteMethod(Generic[_P, _R]):
         }
 
 
-def operation(
+def operation[**P, R](
     method: str, path: str, headers: Mapping[str, str] | None = None, *, is_async: bool = False
-) -> Callable[[Callable[Concatenate[Any, _P], _R]], RemoteMethod[_P, _R]]:
+) -> Callable[[Callable[Concatenate[Any, P], R]], RemoteMethod[P, R]]:
     """Make a method without a body call this route; with `is_async`, as an operation."""
     return partial(RemoteMethod, method, path, headers or {}, is_async)
 

@@ -7,10 +7,7 @@ import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Coroutine
 from concurrent.futures import Future
 from contextlib import asynccontextmanager, suppress
-from typing import TypeVar, TypeVarTuple
 
-_Args = TypeVarTuple("_Args")
-_T = TypeVar("_T")
 _BEAT_S, _BEAT_PHASE_S = 0.5, 0.06
 """A small recorder reads its cameras each half second, and announces windows so much later."""
 
@@ -70,11 +67,11 @@ async def poll_in_thread(condition: Callable[[], object], every_s: float) -> Non
         over.set()
 
 
-def share_calls(read: Callable[[*_Args], Awaitable[_T]]) -> Callable[[*_Args], Awaitable[_T]]:
+def share_calls[T, *Args](read: Callable[[*Args], Awaitable[T]]) -> Callable[[*Args], Awaitable[T]]:
     """`read`, run once for simultaneous calls with equal arguments."""
-    running: dict[tuple[*_Args], asyncio.Future[_T]] = {}
+    running: dict[tuple[*Args], asyncio.Future[T]] = {}
 
-    async def call(*args: *_Args) -> _T:
+    async def call(*args: *Args) -> T:
         if args not in running:
             running[args] = asyncio.ensure_future(read(*args))
             running[args].add_done_callback(lambda _: running.pop(args))
@@ -83,15 +80,15 @@ def share_calls(read: Callable[[*_Args], Awaitable[_T]]) -> Callable[[*_Args], A
     return call
 
 
-def start_in_thread(work: Callable[[], _T], name: str) -> "Future[_T]":
+def start_in_thread[T](work: Callable[[], T], name: str) -> Future[T]:
     """Start a call. A hanging thread does not keep the process from ending."""
-    future: Future[_T] = Future()
+    future: Future[T] = Future()
     future.set_running_or_notify_cancel()  # a waiter that gives up cannot cancel it
     threading.Thread(target=_work, args=(future, work), name=name, daemon=True).start()
     return future
 
 
-async def finish_in_thread(work: Callable[[], _T]) -> _T:
+async def finish_in_thread[T](work: Callable[[], T]) -> T:
     """Like `asyncio.to_thread`, but a cancel waits, so that no file appears after the clean-up."""
     running = asyncio.ensure_future(asyncio.to_thread(work))
     try:
@@ -100,7 +97,7 @@ async def finish_in_thread(work: Callable[[], _T]) -> _T:
         await asyncio.wait({running})
 
 
-def _work(future: "Future[_T]", work: Callable[[], _T]) -> None:
+def _work[T](future: Future[T], work: Callable[[], T]) -> None:
     try:
         result = work()
     except Exception as error:  # noqa: BLE001 - `Future.result` raises it

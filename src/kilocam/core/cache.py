@@ -8,16 +8,12 @@ import asyncio
 import threading
 from collections import OrderedDict
 from collections.abc import Awaitable, Callable, Hashable
-from typing import Generic, TypeVar
 from weakref import WeakValueDictionary
 
 from kilocam.core.clock import Clock, SystemClock
 
-_Key = TypeVar("_Key", bound=Hashable)
-_Value = TypeVar("_Value")
 
-
-class Cache(Generic[_Key, _Value]):
+class Cache[Key: Hashable, Value]:
     """Keeps the values that were used last; safe for several threads.
 
     Args:
@@ -30,25 +26,25 @@ class Cache(Generic[_Key, _Value]):
         self._max_size = max_size
         self._clock = clock or SystemClock()
         self._size = 0
-        self._entries: OrderedDict[_Key, tuple[_Value, int, int | None]] = OrderedDict()
+        self._entries: OrderedDict[Key, tuple[Value, int, int | None]] = OrderedDict()
         """Value, size and end of the lifetime; the entry used last is at the end."""
         self._lock = threading.Lock()
 
-    def __contains__(self, key: _Key) -> bool:
+    def __contains__(self, key: Key) -> bool:
         return self._use(key) is not None
 
-    def get(self, key: _Key) -> _Value | None:
+    def get(self, key: Key) -> Value | None:
         """The value; None if there is none, or its lifetime has ended."""
         entry = self._use(key)
         return None if entry is None else entry[0]
 
     def get_or_make(
         self,
-        key: _Key,
-        make: Callable[[], _Value],
+        key: Key,
+        make: Callable[[], Value],
         *,
-        keep: Callable[[_Value], bool] = lambda _: True,
-    ) -> _Value:
+        keep: Callable[[Value], bool] = lambda _: True,
+    ) -> Value:
         """The value, which may be None; else a new one from `make`, stored if `keep` accepts it.
 
         No lock is held meanwhile, so two threads may both make it. Errors are not stored.
@@ -59,8 +55,8 @@ class Cache(Generic[_Key, _Value]):
         return self.put(key, value) if keep(value) else value
 
     def put(
-        self, key: _Key, value: _Value, *, size: int = 1, lifetime_us: int | None = None
-    ) -> _Value:
+        self, key: Key, value: Value, *, size: int = 1, lifetime_us: int | None = None
+    ) -> Value:
         """Store or replace a value, and return it. Use does not extend its lifetime."""
         until_us = None if lifetime_us is None else self._clock.monotonic_us() + lifetime_us
         with self._lock:
@@ -71,18 +67,18 @@ class Cache(Generic[_Key, _Value]):
                 self._size -= self._entries.popitem(last=False)[1][1]
         return value
 
-    def drop(self, key: _Key) -> None:
+    def drop(self, key: Key) -> None:
         """Remove a value, if there is one."""
         with self._lock:
             self._remove(key)
 
-    def drop_where(self, matches: Callable[[_Value], bool]) -> None:
+    def drop_where(self, matches: Callable[[Value], bool]) -> None:
         """Remove all values that match. `matches` must not use this cache."""
         with self._lock:
             for key in [key for key, entry in self._entries.items() if matches(entry[0])]:
                 self._remove(key)
 
-    def _use(self, key: _Key) -> tuple[_Value, int, int | None] | None:
+    def _use(self, key: Key) -> tuple[Value, int, int | None] | None:
         with self._lock:
             entry = self._entries.get(key)
             if entry is None:
@@ -93,21 +89,21 @@ class Cache(Generic[_Key, _Value]):
             self._entries.move_to_end(key)
             return entry
 
-    def _remove(self, key: _Key) -> None:
+    def _remove(self, key: Key) -> None:
         if (entry := self._entries.pop(key, None)) is not None:
             self._size -= entry[1]
 
 
-class SharedResults(Generic[_Value]):
+class SharedResults[Value]:
     """Of simultaneous callers with one key, one computes and the others wait for its result."""
 
     def __init__(self, max_count: int, clock: Clock | None = None) -> None:
-        self._results = Cache[Hashable, _Value](max_count, clock)
+        self._results = Cache[Hashable, Value](max_count, clock)
         self._locks = WeakValueDictionary[Hashable, asyncio.Lock]()
 
     async def get(
-        self, key: Hashable, lifetime_us: int, make: Callable[[], Awaitable[_Value]]
-    ) -> _Value:
+        self, key: Hashable, lifetime_us: int, make: Callable[[], Awaitable[Value]]
+    ) -> Value:
         """The stored result, or a new one. Errors are not stored."""
         async with self._locks.setdefault(key, asyncio.Lock()):
             found = self._results.get(key)

@@ -2,7 +2,7 @@
  *
  * After an exception the helpers do nothing and return 0, so callers check only once, at the end.
  */
-#define Py_LIMITED_API 0x030B0000
+#define Py_LIMITED_API 0x030E0000
 #define PY_SSIZE_T_CLEAN
 #include <Python.h>
 #include <stdbool.h>

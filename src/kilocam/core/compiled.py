@@ -11,13 +11,12 @@ import zlib
 from collections.abc import Callable
 from pathlib import Path
 from types import ModuleType
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 COMPILED_VARIABLE = "KILOCAM_COMPILED"
 """With the value `off`, this environment variable switches all compiled modules off.
 
 `off:luma,packet_loop` switches off only `_luma.c` and `_packet_loop.c`."""
-_State = TypeVar("_State", bound=type)
 
 
 class CompiledModule(NamedTuple):
@@ -47,14 +46,14 @@ def load_compiled(name: str) -> CompiledModule:
         source = b"".join(file.read_bytes() for file in [main, *sorted(main.parent.glob("*.h"))])
         if b'core/compiled.h"' in source:
             source += Path(__file__).with_suffix(".h").read_bytes()
-    except (ImportError, OSError):
+    except ImportError, OSError:
         return CompiledModule(None, "Python (the compiled one is not built)")
     if zlib.crc32(source) != module.SOURCE_CRC:
         return CompiledModule(None, "Python (the compiled one is out of date)")
     return CompiledModule(module, "compiled")
 
 
-def shared_with(module: ModuleType | None) -> Callable[[_State], _State]:
+def shared_with[State: type](module: ModuleType | None) -> Callable[[State], State]:
     """Replace a class that has only slots for numbers by its namesake of a compiled module.
 
     That type has the same attributes, but holds them as C numbers. The module reads them without a

@@ -77,7 +77,7 @@ def read_text_or_empty(path: Path) -> str:
     """The text of a file; empty if it cannot be read."""
     try:
         return path.read_text()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return ""
 
 

@@ -2,15 +2,11 @@
 
 from collections import defaultdict
 from collections.abc import Iterable
-from typing import TypeVar
-
-_Key = TypeVar("_Key")
-_Value = TypeVar("_Value")
 
 
-def group_values(pairs: Iterable[tuple[_Key, _Value]]) -> defaultdict[_Key, list[_Value]]:
+def group_values[Key, Value](pairs: Iterable[tuple[Key, Value]]) -> defaultdict[Key, list[Value]]:
     """The values of each key, in their order. Unlike `itertools.groupby`, it needs no sorting."""
-    groups = defaultdict[_Key, list[_Value]](list)
+    groups = defaultdict[Key, list[Value]](list)
     for key, value in pairs:
         groups[key].append(value)
     return groups

@@ -33,10 +33,7 @@ class _DeferredModule(ModuleType):
 
 @contextmanager
 def deferred_import(name: str) -> Iterator[None]:
-    """Code that imports this package inside the block loads it only when it uses it.
-
-    With `importlib.util.LazyLoader` the import statement itself would load it in Python 3.11.
-    """
+    """Code that imports this package inside the block loads it only when it uses it."""
     deferred = _DeferredModule(name)
     sys.modules.setdefault(name, deferred)
     try:

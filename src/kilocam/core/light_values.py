@@ -5,14 +5,10 @@ slow to create. These are frozen for the type checker only.
 """
 
 from dataclasses import dataclass, field
-from typing import TypeVar
-
-from typing_extensions import dataclass_transform
-
-_T = TypeVar("_T")
+from typing import dataclass_transform
 
 
 @dataclass_transform(frozen_default=True, kw_only_default=True, field_specifiers=(field,))
-def light_value(kind: type[_T]) -> type[_T]:
+def light_value[T](kind: type[T]) -> type[T]:
     """As `dataclass(frozen=True, slots=True, kw_only=True)`, without the check at run time."""
     return dataclass(slots=True, kw_only=True, unsafe_hash=True)(kind)

@@ -30,5 +30,5 @@ def read_machines(file: Path) -> list[KnownMachine]:
     """Read the list; it is empty on a single machine, and until a damaged file is replaced."""
     try:
         return [KnownMachine(**item) for item in json.loads(file.read_text())["machines"]]
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return []

@@ -41,7 +41,7 @@ def _find(variable: str | None, localtime: Path) -> str:
 def _known(name: str) -> str:
     try:
         return ZoneInfo(name).key
-    except (KeyError, ValueError, OSError):  # KeyError: not found
+    except KeyError, ValueError, OSError:  # KeyError: not found
         return ""
 
 

@@ -62,7 +62,7 @@ def find_timezone(name: str = "") -> tzinfo:
     """The time zone of an IANA name; by default that of the machine, else UTC."""
     try:
         return ZoneInfo(name or machine_timezone())
-    except (KeyError, ValueError, OSError):  # KeyError: not found
+    except KeyError, ValueError, OSError:  # KeyError: not found
         if not name:
             return UTC
     known = available_timezones()
@@ -113,6 +113,6 @@ def parse_retry_after(text: str, now_us: int) -> int:
     try:
         date = parsedate_to_datetime(text)
         until_us = int((date if date.tzinfo else date.replace(tzinfo=UTC)).timestamp() * 1e6)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return 0
     return max(0, min(until_us - now_us, _MAX_RETRY_AFTER_US))

@@ -4,7 +4,7 @@ import re
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import Any, Generic, Literal, TypeVar
+from typing import Any, Literal
 from uuid import UUID
 
 from kilocam.core.database import Row
@@ -17,8 +17,7 @@ from kilocam.events.kinds.analysis_results import EmbeddingOutcome, StageCount
 from kilocam.events.kinds.event_attributes import ATTRIBUTES, EventAttributes
 from kilocam.events.phrases import Phrase
 
-Item = TypeVar("Item")
-AccessFilter = Callable[[Sequence[Item]], Awaitable[Sequence[Item]]]
+type AccessFilter[Item] = Callable[[Sequence[Item]], Awaitable[Sequence[Item]]]
 """Returns the items that a caller may see, with hidden parts removed."""
 EncodeImage = Callable[[bytes, Box], Awaitable[EmbeddingOutcome]]
 """Returns the embedding of a part of an uploaded image file. Raises `InvalidEventRequest` if the
@@ -33,7 +32,7 @@ HIDDEN_RESERVE = 100
 
 
 @dataclass(frozen=True, slots=True)
-class EditingFilter(Generic[Item]):
+class EditingFilter[Item]:
     """An `AccessFilter` that hides no item, so none are read in reserve for it."""
 
     edit: AccessFilter[Item]
@@ -54,12 +53,12 @@ class ChangeCursor:
         return f"{self.transaction}-{UUID(self.event).hex}"
 
     @classmethod
-    def before(cls, transaction: int) -> "ChangeCursor":
+    def before(cls, transaction: int) -> ChangeCursor:
         """The position before all changes of a transaction."""
         return cls(transaction, str(UUID(int=0)))
 
     @classmethod
-    def parse(cls, text: str) -> "ChangeCursor":
+    def parse(cls, text: str) -> ChangeCursor:
         """Parse the result of `str(cursor)`.
 
         Raises:
@@ -211,7 +210,7 @@ class EventFilter:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class ResultPage(Generic[Item]):
+class ResultPage[Item]:
     """A page of a list, and the cursor of the next page."""
 
     items: tuple[Item, ...]
@@ -348,7 +347,7 @@ class EventChange:
     """Caption by a model; it may be wrong."""
 
     @classmethod
-    def from_body(cls, body: Mapping[str, Any]) -> "EventChange":
+    def from_body(cls, body: Mapping[str, Any]) -> EventChange:
         """Parse an outbox message; `Any`: JSON."""
         return cls(**{**body, "kind": ChangeKind(body["kind"]), "box": tuple(body["box"])})
 
@@ -382,7 +381,7 @@ def decode_attributes(row: Row) -> dict[str, Any]:
     }
 
 
-def count_reserve(access_filter: AccessFilter[Item] | None) -> int:
+def count_reserve[Item](access_filter: AccessFilter[Item] | None) -> int:
     """Return how many more events to read for a filter."""
     hides = access_filter is not None and not isinstance(access_filter, EditingFilter)
     return HIDDEN_RESERVE if hides else 0

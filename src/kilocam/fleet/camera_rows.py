@@ -26,7 +26,7 @@ _SQL = load_queries("kilocam.fleet")
 def camera_from_row(row: Row) -> Camera:
     """A stored camera without its credentials."""
     values = {field.name: row[field.name] for field in fields(Camera)}
-    return Camera(**values | {"options": CameraOptions(**row["options"])})
+    return Camera(**{**values, "options": CameraOptions(**row["options"])})
 
 
 class CameraRows:

@@ -3,7 +3,7 @@
 import secrets
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import ClassVar, Self, TypeVar
+from typing import ClassVar, Self
 
 from pydantic import BaseModel, ConfigDict, Field
 
@@ -36,34 +36,35 @@ class Document(BaseModel):
         return self.model_validate({**dict(self), **changes})
 
 
-_D = TypeVar("_D", bound=Document)
-
-
 class DocumentStore:
     """The documents of all tenants; methods raise `FleetUnavailable` without the database."""
 
     def __init__(self, database: TenantDatabase) -> None:
         self._database = database
 
-    async def list_owned(self, tenant: str, kind: type[_D], owners: Sequence[str]) -> list[_D]:
+    async def list_owned[D: Document](
+        self, tenant: str, kind: type[D], owners: Sequence[str]
+    ) -> list[D]:
         """The documents of a kind whose field `owner` is one of these subjects."""
         rows = await fetch_tenant_rows(
             self._database, _SQL["owned_documents"], tenant, kind.KIND, owners
         )
         return [kind.model_validate(row["data"]) for row in rows]
 
-    async def list(self, tenant: str, kind: type[_D], ids: Sequence[str] | None = None) -> list[_D]:
+    async def list[D: Document](
+        self, tenant: str, kind: type[D], ids: Sequence[str] | None = None
+    ) -> list[D]:
         """All documents of a kind, or those of `ids` that exist."""
         async with tenant_transaction(self._database, tenant) as transaction:
             return await list_documents(transaction, tenant, kind, ids)
 
-    async def get(self, tenant: str, kind: type[_D], id_: str) -> _D:
+    async def get[D: Document](self, tenant: str, kind: type[D], id_: str) -> D:
         """One document; raises `FleetNotFound`."""
         if found := await self.list(tenant, kind, [id_]):
             return found[0]
         raise missing_document(kind, id_)
 
-    async def get_or(self, tenant: str, default: _D) -> _D:
+    async def get_or[D: Document](self, tenant: str, default: D) -> D:
         """The document with the id of `default`, or else `default`."""
         return next(iter(await self.list(tenant, type(default), [default.id])), default)
 
@@ -77,12 +78,14 @@ class DocumentStore:
         async with tenant_transaction(self._database, tenant) as transaction:
             await put_document(transaction, tenant, document, replace=replace)
 
-    async def change(self, tenant: str, kind: type[_D], id_: str, edit: Callable[[_D], _D]) -> _D:
+    async def change[D: Document](
+        self, tenant: str, kind: type[D], id_: str, edit: Callable[[D], D]
+    ) -> D:
         """Replace a document by the result of `edit`; simultaneous changes wait for each other."""
         async with tenant_transaction(self._database, tenant) as transaction:
             return await change_document(transaction, tenant, kind, id_, edit)
 
-    async def change_or(self, tenant: str, default: _D, edit: Callable[[_D], _D]) -> _D:
+    async def change_or[D: Document](self, tenant: str, default: D, edit: Callable[[D], D]) -> D:
         """Like `change`; `default` is stored first if no document has its id."""
         with suppress(FleetConflict):
             await self.put(tenant, default, replace=False)
@@ -99,9 +102,9 @@ class DocumentStore:
             await transaction.execute(_SQL["drop_owned_documents"], tenant, owner)
 
 
-async def list_documents(
-    transaction: Transaction, tenant: str, kind: type[_D], ids: Sequence[str] | None = None
-) -> list[_D]:
+async def list_documents[D: Document](
+    transaction: Transaction, tenant: str, kind: type[D], ids: Sequence[str] | None = None
+) -> list[D]:
     """`DocumentStore.list` in the caller's transaction."""
     rows = await transaction.fetch(_SQL["documents"], tenant, kind.KIND, ids)
     return [kind.model_validate(row["data"]) for row in rows]
@@ -119,9 +122,9 @@ async def put_document(
         raise FleetConflict(f"{kind} {document.id!r} exists already")
 
 
-async def change_document(
-    transaction: Transaction, tenant: str, kind: type[_D], id_: str, edit: Callable[[_D], _D]
-) -> _D:
+async def change_document[D: Document](
+    transaction: Transaction, tenant: str, kind: type[D], id_: str, edit: Callable[[D], D]
+) -> D:
     """`DocumentStore.change` in the caller's transaction."""
     data = await transaction.fetchval(_SQL["hold_document"], tenant, kind.KIND, id_)
     if data is None:

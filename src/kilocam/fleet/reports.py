@@ -7,7 +7,7 @@ with several machines it is also a document of the system tenant. Each new repor
 import asyncio
 from contextlib import suppress
 from pathlib import Path
-from typing import ClassVar, Generic, Self, TypeVar
+from typing import ClassVar, Self
 
 from kilocam.core import MINUTE_US, now_us
 from kilocam.core.database import SYSTEM
@@ -47,19 +47,16 @@ class Report(Document):
         return [each for each in reports if each.is_current]
 
 
-_R = TypeVar("_R", bound=Report)
-
-
-class ReportReader(Generic[_R]):
+class ReportReader[R: Report]:
     """Reads the reports of all machines; `documents` is None on a single one."""
 
-    def __init__(self, kind: type[_R], run_dir: Path, documents: DocumentStore | None) -> None:
+    def __init__(self, kind: type[R], run_dir: Path, documents: DocumentStore | None) -> None:
         self._kind = kind
         self._run_dir = run_dir
         self._documents = documents
-        self._stored: list[_R] = []
+        self._stored: list[R] = []
 
-    async def current(self) -> list[_R]:
+    async def current(self) -> list[R]:
         """By id. Without the database, other machines have their last known report."""
         if self._documents is not None:
             with suppress(FleetUnavailable, TimeoutError):

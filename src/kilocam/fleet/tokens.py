@@ -240,7 +240,7 @@ class TokenStore:
 
 def _token(row: Row) -> Token:
     values = {name: value for name, value in row.items() if name != "hash"}
-    return Token(**values | {"role": Role(row["role"])})
+    return Token(**{**values, "role": Role(row["role"])})
 
 
 def token_text(tenant: str, token: str, secret: str) -> str:

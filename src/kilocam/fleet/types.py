@@ -3,14 +3,13 @@
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, StrEnum
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from kilocam.core import CameraKey
 from kilocam.core.database import SYSTEM
 from kilocam.core.types.camera_options import DEFAULT_OPTIONS, CameraOptions, Transport
 from kilocam.fleet.errors import Forbidden, InvalidFleetRequest
 
-Item = TypeVar("Item")
 DEFAULT_TENANT = "default"
 _MAX_LIMIT = 500
 
@@ -25,7 +24,7 @@ UNSET = Unset.UNSET
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class ListPage(Generic[Item]):
+class ListPage[Item]:
     """A page of a list, and the cursor of the next page."""
 
     items: tuple[Item, ...]
@@ -164,7 +163,7 @@ class Token:
     revoked_us: int | None
 
     @property
-    def principal(self) -> "Principal":
+    def principal(self) -> Principal:
         """The caller that the token authenticates."""
         subject = token_subject(self.id)
         return Principal(tenant=self.tenant, role=self.role, subject=subject, name=self.name)
@@ -250,7 +249,7 @@ def check_limit(limit: int) -> int:
     return limit
 
 
-def make_page(
+def make_page[Item](
     items: Sequence[Item], limit: int, cursor_of: Callable[[Item], str]
 ) -> ListPage[Item]:
     """The page of `items`, which has one item more than `limit` if another page follows."""
@@ -259,7 +258,7 @@ def make_page(
     return ListPage(items=shown, next_cursor=cursor_of(shown[-1]) if more else None)
 
 
-async def read_all_pages(read: Callable[..., Awaitable[ListPage[Item]]]) -> list[Item]:
+async def read_all_pages[Item](read: Callable[..., Awaitable[ListPage[Item]]]) -> list[Item]:
     """The items of all pages; `read` takes `cursor` and `limit`."""
     page = await read(cursor=None, limit=500)
     items = list(page.items)

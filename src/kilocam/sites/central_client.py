@@ -151,7 +151,7 @@ class CentralClient:
             if status == 200:
                 return content
             detail = str(content["detail"])[:300]  # Kilocam's own texts contain no secrets
-        except (ValueError, KeyError, TypeError):
+        except ValueError, KeyError, TypeError:
             raise OutputUnavailable(
                 f"{self.route.shown} answered with status {status}, but not like a Kilocam server; "
                 "check edge.centre, and any proxy in front of the server"

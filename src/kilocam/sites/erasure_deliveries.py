@@ -118,7 +118,7 @@ async def report_erasures(documents: DocumentStore, tenant: str, central: Centra
         body = {"erasure": delivery.erasure.model_dump(mode="json")}
         try:
             return ErasureReceipt.model_validate(await central.post("/v1/site/erasures", body))
-        except (UnknownCall, ValidationError):
+        except UnknownCall, ValidationError:
             raise KilocamError(TOO_OLD) from None
 
     retry = RetryDelay(_log, "reporting erasures to the central server", first_s=1, longest_s=10)

@@ -8,9 +8,7 @@ import random
 from collections import deque
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any, ClassVar
-
-from typing_extensions import override
+from typing import Any, ClassVar, override
 
 from kilocam.alerts.outputs import (
     ChangeSource,

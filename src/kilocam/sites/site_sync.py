@@ -135,7 +135,7 @@ class LocalSiteStatus:
         upload, from_us, to_us = self._upload
         try:
             await upload.send(central)
-        except (OutputRefused, OSError):
+        except OutputRefused, OSError:
             self._upload = None  # made anew next time: its times may come from a wrong clock
             raise
         # Windows are analysed up to an hour late.
@@ -161,7 +161,7 @@ class LocalSiteStatus:
     def _read_progress(self) -> int:
         try:
             return int(json.loads(self._progress_file.read_text()))
-        except (OSError, ValueError, TypeError):
+        except OSError, ValueError, TypeError:
             return now_us() - self._keep_us()
 
 
@@ -327,7 +327,7 @@ def load_machine_id(file: Path) -> str:
     """A random id, by which the central server tells machines with the same token apart."""
     try:
         return str(UUID(file.read_text()))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         new = str(uuid4())
         write_atomic(file, new)
         return new

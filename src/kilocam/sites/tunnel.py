@@ -52,7 +52,7 @@ class _Kind(IntEnum):
 class TunnelStream:
     """One connection through the tunnel, for one reading and one writing task."""
 
-    def __init__(self, tunnel: "Tunnel", number: int, *, is_live: bool) -> None:
+    def __init__(self, tunnel: Tunnel, number: int, *, is_live: bool) -> None:
         self._tunnel = tunnel
         self.number = number
         self.is_live = is_live

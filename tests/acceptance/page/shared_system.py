@@ -10,7 +10,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
@@ -31,8 +31,6 @@ from kilocam.events import WindowWriter
 from kilocam.fleet import CameraInput, Fleet, Keyring, Role
 from kilocam.media.codecs import PatternSpec
 from kilocam.run.installation.installation import Installation
-
-T = TypeVar("T")
 
 CAMERA_COUNT = 4
 ROUTE_CAMERAS = tuple(CameraKey("depot", each) for each in ("gate", "hall", "dock"))
@@ -62,7 +60,7 @@ class RunningServer:
         """The administrator's."""
         return (self.data / "admin-token").read_text().strip()
 
-    def write(self, work: Callable[[TenantDatabase, Keyring], Coroutine[Any, Any, T]]) -> T:
+    def write[T](self, work: Callable[[TenantDatabase, Keyring], Coroutine[Any, Any, T]]) -> T:
         """Do something with the database of this Kilocam, as a process beside it."""
         installation = Installation(DataDir(self.data), Settings())
 

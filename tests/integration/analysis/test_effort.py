@@ -93,7 +93,7 @@ class LiveCamera:
         self.outcomes: list[tuple[int, AnalysisTask, AnalysisOutcome]] = []
         self.now_us = T0
 
-    def play(self, seconds: float = SECONDS) -> "LiveCamera":
+    def play(self, seconds: float = SECONDS) -> LiveCamera:
         while self.now_us < T0 + seconds * S:
             self.store_piece()
             while job := self.scheduler.take(self.now_us + 50_000):

@@ -82,7 +82,7 @@ class GatewayFixture:
     likeness: SimilarityIndex
     installation: Installation
     feed: ChangeFeed
-    eye: "FakeImageModel"
+    eye: FakeImageModel
     model: FakeEmbedder
 
     def headers(self, tenant: str = "default", role: Role = Role.VIEWER) -> dict[str, str]:
@@ -646,7 +646,7 @@ class Told:
 
 async def sse(
     client: httpx.AsyncClient, path: str, headers: dict[str, str] | None = None
-) -> AsyncGenerator[Told, None]:
+) -> AsyncGenerator[Told]:
     """Events of a stream; one without a class shows that it is open."""
     async with client.stream("GET", path, headers=headers) as answer:
         assert answer.headers["content-type"].startswith("text/event-stream")

@@ -117,14 +117,14 @@ async def test_snapshot_is_scaled_down(gateway: GatewayFixture) -> None:
             "/v1/cameras/gate/snapshot.jpg", params={"at": at(3), "width": "160"}
         )
     with av.open(io.BytesIO(answer.content)) as container:
-        assert container.streams.video[0].width == 160
+        assert container.streams.video[0].cctx.width == 160
 
 
 async def test_snapshot_is_cropped_before_scaling(gateway: GatewayFixture) -> None:
     async def size(**more: str) -> tuple[int, int]:
         answer = await client.get("/v1/cameras/gate/snapshot.jpg", params={"at": at(3), **more})
         with av.open(io.BytesIO(answer.content)) as container:
-            return container.streams.video[0].width, container.streams.video[0].height
+            return container.streams.video[0].cctx.width, container.streams.video[0].cctx.height
 
     async with gateway.signed_in() as client:
         width, height = await size()

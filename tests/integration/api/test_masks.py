@@ -6,7 +6,7 @@ import json
 import re
 from collections.abc import AsyncIterator, MutableMapping
 from contextlib import asynccontextmanager
-from typing import Any
+from typing import Any, override
 from urllib.parse import urlencode
 
 import av
@@ -16,7 +16,6 @@ import pytest
 from testlib.frame_numbers import read_frame_number
 from tests.integration.api.conftest import GatewayFixture, ServedGateway
 from tests.integration.api.test_footage import at, between
-from typing_extensions import override
 from websockets.asyncio.client import connect
 
 from kilocam.api.authentication import SESSION_COOKIE

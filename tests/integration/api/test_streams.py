@@ -75,7 +75,7 @@ async def width(client: httpx.AsyncClient, path: str, **params: str) -> int:
     answer = await client.get(f"/v1/cameras/{path}", params=params)
     assert answer.is_success, answer.text
     with av.open(io.BytesIO(answer.content)) as container:
-        return container.streams.video[0].width
+        return container.streams.video[0].cctx.width
 
 
 async def test_cost_and_use_of_each_stream(api: WholeApi) -> None:

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 import yaml
+from testlib.conda import install_from_conda
 from testlib.containers import instructions
 
 from kilocam.analysis import cache_directory
@@ -24,22 +25,7 @@ RECIPE = ROOT / "deploy/Dockerfile"
 def programs() -> Path:
     prefix, names = cache_directory() / "container-tools", ["docker-compose", "actionlint"]
     if not all((prefix / "bin" / name).exists() for name in names):
-        subprocess.run(
-            [
-                "micromamba",
-                "create",
-                "--quiet",
-                "--yes",
-                "--prefix",
-                prefix,
-                "--override-channels",
-                "--channel",
-                "conda-forge",
-                "shellcheck",
-                *names,
-            ],
-            check=True,
-        )
+        install_from_conda(prefix, "shellcheck", *names)
     return prefix / "bin"
 
 

@@ -3,11 +3,11 @@
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from typing import override
 
 import pytest
 from testlib.postgres import SECRETS, Installation, running_postgres
 from tests.integration.fleet.conftest import FleetFixture
-from typing_extensions import override
 
 from kilocam.core.database import SYSTEM, PoolLimits, Shard, TenantDatabase, Transaction
 from kilocam.fleet import (

@@ -10,7 +10,7 @@ from kilocam.api.byte_ranges import choose_part, wait_for_body
 from kilocam.fleet.access import Problem, SizedBody
 
 
-async def read(start: int, end: int) -> AsyncGenerator[bytes, None]:
+async def read(start: int, end: int) -> AsyncGenerator[bytes]:
     yield bytes(end - start)
 
 

@@ -16,7 +16,7 @@ async def test_keepalives_are_sent_until_the_outcome(monkeypatch, name: str) -> 
     monkeypatch.setattr(sse, "KEEPALIVE_S", 0.001)
     is_done = asyncio.Event()
 
-    async def work() -> AsyncGenerator[tuple[str, str], None]:
+    async def work() -> AsyncGenerator[tuple[str, str]]:
         yield "step", "{}"
         await is_done.wait()
         yield name, '{"status": 503}'

@@ -92,7 +92,7 @@ class CameraChecks:
         }
         try:
             figures = await self._statuses.figures()
-        except (KilocamError, OSError):  # the check of the cameras reports it
+        except KilocamError, OSError:  # the check of the cameras reports it
             return []
         groups = group_values(
             (found, key.camera)
@@ -113,7 +113,7 @@ class CameraChecks:
         try:
             async with asyncio.timeout(_DATABASE_S):
                 self._enabled.put(tenant, frozenset(await self._fleet.enabled_cameras(tenant)))
-        except (FleetUnavailable, TimeoutError):
+        except FleetUnavailable, TimeoutError:
             return False
         return True
 

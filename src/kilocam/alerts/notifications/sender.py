@@ -63,7 +63,7 @@ class NotificationSender:
     inbox: Inbox
     push: PushSender
     cipher: AddressCipher
-    events: "NotifiedEvents"
+    events: NotifiedEvents
     public_url: str
     searches: SavedSearchStore
     services: ServiceSender

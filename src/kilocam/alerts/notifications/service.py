@@ -65,7 +65,7 @@ class NotificationService:
     problems: ProblemNotifier
     inbox: Inbox
     sender: NotificationSender
-    cameras: "CameraLookup"
+    cameras: CameraLookup
     abilities: AbilityReader
     language: str = ENGLISH
     """Of rules that name none."""

@@ -7,9 +7,7 @@ import ssl
 from collections.abc import Mapping
 from contextlib import suppress
 from email.message import EmailMessage
-from typing import TYPE_CHECKING, NamedTuple
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, NamedTuple, override
 
 from kilocam.core import KilocamError
 from kilocam.core.network.outgoing import create_client_context
@@ -83,7 +81,7 @@ class SmtpMailer:
             raise MailUnconfirmed(f"{text}; it had the whole message")
         raise MailError(text)
 
-    def _send(self, message: EmailMessage | None, clients: "list[_Client]") -> tuple[str, ...]:
+    def _send(self, message: EmailMessage | None, clients: list[_Client]) -> tuple[str, ...]:
         settings = self._settings
         tls = self._tls or create_client_context()
         client = (
@@ -133,11 +131,11 @@ class _Times(NamedTuple):
 class _Client(smtplib.SMTP):
     """Adds itself to `clients` before it connects, so that it can be cancelled at any time."""
 
-    def __init__(self, clients: "list[_Client]", settings: MailSettings, times: _Times) -> None:
+    def __init__(self, clients: list[_Client], settings: MailSettings, times: _Times) -> None:
         self._prepare(clients, times)
         super().__init__(*settings.server, _greeting_name(settings), timeout=CONNECT_S)
 
-    def _prepare(self, clients: "list[_Client]", times: _Times) -> None:
+    def _prepare(self, clients: list[_Client], times: _Times) -> None:
         clients.append(self)
         self._cancelled = False
         self._times = times
@@ -158,7 +156,7 @@ class _Client(smtplib.SMTP):
         return reply
 
     @override
-    def send(self, s: "ReadableBuffer | str") -> None:
+    def send(self, s: ReadableBuffer | str) -> None:
         super().send(s)
         # Commands are single lines, so only a message ends like this.
         end = s[-5:] if isinstance(s, str) else bytes(s)[-5:]

@@ -163,7 +163,7 @@ class PushSender:
                 return _describe_refusal(answer.status_code, reason)
         except InvalidField as error:
             return str(error)
-        except (httpx2.HTTPError, TimeoutError):
+        except httpx2.HTTPError, TimeoutError:
             return "the push service cannot be reached: the server needs internet access for it"
 
 

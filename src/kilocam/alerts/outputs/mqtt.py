@@ -12,11 +12,10 @@ import secrets
 import ssl
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
-from typing import Any, Self
+from typing import Any, Self, override
 from urllib.parse import urlsplit
 
 import aiomqtt
-from typing_extensions import override
 
 from kilocam.alerts.outputs.errors import OutputRefused, OutputUnavailable
 from kilocam.alerts.outputs.home_assistant.bridge import HomeBridge

@@ -167,7 +167,7 @@ async def map_http_errors(receiver: str, answer_s: float) -> AsyncIterator[None]
     try:
         async with asyncio.timeout(answer_s):
             yield
-    except (TimeoutError, httpx2.TimeoutException):
+    except TimeoutError, httpx2.TimeoutException:
         raise OutputUnavailable(f"{receiver} did not answer within {answer_s:g} s") from None
     except httpx2.ConnectError as error:
         raise OutputUnavailable(f"{receiver} cannot be connected to: {error}") from None

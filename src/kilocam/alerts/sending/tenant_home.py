@@ -215,7 +215,7 @@ class TenantHome:
         return taken.picture.jpeg(quality=70, max_width=_PICTURE_WIDTH) if is_live else b""
 
     @cached_property
-    def _footage(self) -> "FootageCache":
+    def _footage(self) -> FootageCache:
         """Imports late: only an output with pictures needs decoders and a detector in memory."""
         from kilocam.analysis import RedactionDetector, models_directory
         from kilocam.recording.playback.browser_transcoding import TranscoderPool

@@ -1,8 +1,7 @@
 """Gives the footage of an archive to models, in the form that analysis reads."""
 
 import asyncio
-
-from typing_extensions import override
+from typing import override
 
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.analysis.types import has_supported_audio

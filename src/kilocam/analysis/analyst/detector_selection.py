@@ -201,7 +201,7 @@ class DetectorSelection:
         if self._active is not None:
             self._use(self._active)
 
-    def guard(self, workers: "_Workers") -> "_Workers":
+    def guard(self, workers: _Workers) -> _Workers:
         """Wrap workers, so that a window waits for the fall-back if model or device have gone."""
         return _GuardedWorkers(workers, self)
 

@@ -2,8 +2,7 @@
 
 import logging
 from collections.abc import Callable, Sequence
-
-from typing_extensions import override
+from typing import override
 
 from kilocam.analysis import PIPELINE_VERSION
 from kilocam.analysis.health.service import PictureHealthService
@@ -81,7 +80,7 @@ def picture_health_service(database: TenantDatabase) -> PictureHealthService:
                 watched = await load_watched_cameras(database, tenant)
                 verdicts = [e for e in verdicts if e.key.camera in watched or not e.is_present]
             return await store.apply(tenant, verdicts)
-        except (FleetNotFound, EventsNotFound):
+        except FleetNotFound, EventsNotFound:
             return ()  # the tenant was deleted
         except (ResultRejected, InvalidEventRequest) as error:
             _log.warning("tenant %s: faults of pictures cannot be stored: %s", tenant, error)

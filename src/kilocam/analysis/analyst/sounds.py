@@ -2,8 +2,7 @@
 
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-
-from typing_extensions import override
+from typing import override
 
 from kilocam.analysis import AnalysisSummary, PieceSource, WorkerPool, models_directory
 from kilocam.analysis.enrichments.audio.service import SOUND_OPTIONS, AudioService

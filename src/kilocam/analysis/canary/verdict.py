@@ -72,7 +72,7 @@ class DetectorAgreement:
     extra: int = 0
     """Those that the detector in use did not find."""
 
-    def __add__(self, other: "DetectorAgreement") -> "DetectorAgreement":
+    def __add__(self, other: DetectorAgreement) -> DetectorAgreement:
         return DetectorAgreement(
             known=self.known + other.known,
             missed=self.missed + other.missed,
@@ -94,7 +94,7 @@ class CanaryCounts:
     candidate_cost_us: int = 0
     """CPU time of the candidate."""
 
-    def __add__(self, other: "CanaryCounts") -> "CanaryCounts":
+    def __add__(self, other: CanaryCounts) -> CanaryCounts:
         return CanaryCounts(
             looks=self.looks + other.looks,
             failed=self.failed + other.failed,

@@ -102,7 +102,7 @@ def _colour_shares(part: Pixels) -> list[float]:
     if part.shape[0] * part.shape[1] < _LEAST_PIXELS:
         return []
     count_all = PIXEL_LOOPS.count_colours if PIXEL_LOOPS else count_colours
-    counts: list[float] = list(map(mul, count_all(part, _colour_table()), _WEIGHTS))
+    counts: list[float] = list(map(mul, count_all(part, _colour_table()), _WEIGHTS, strict=False))
     total = sum(counts)
     return [count / total for count in counts]
 

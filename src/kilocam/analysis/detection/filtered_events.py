@@ -7,8 +7,7 @@ thing, and stored events show what other filters would have done (`left_out` in
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
-
-from typing_extensions import override
+from typing import override
 
 from kilocam.analysis.detection.tracking.object_tracker import Tracker
 from kilocam.core.types.object_classes import UNKNOWN

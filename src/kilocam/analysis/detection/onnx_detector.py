@@ -89,7 +89,7 @@ class OnnxDetector:
 
     def _decode(
         self, outputs: Mapping[str, Floats], size: NDArray[np.int64]
-    ) -> tuple[Floats, Floats, Floats]:
+    ) -> tuple[Floats, Floats, NDArray[np.number]]:
         """Left, top, right and bottom in pixels, the score and the class of each box."""
         if "scores" in outputs:
             return outputs["boxes"], outputs["scores"], outputs["labels"]

@@ -240,14 +240,14 @@ class WindowAnalyser:
             self._analyse_window(run, task)
         return run.outcome()
 
-    def _follow_up(self, run: "_Analysis", task: AnalysisTask) -> None:
+    def _follow_up(self, run: _Analysis, task: AnalysisTask) -> None:
         if run.continued is None:
             raise FootageError(f"{task.what}: the state of its first analysis is gone")
         pictures = run.cursor(self._followed_pictures, run.continue_from_us)
         run.analyse_rest(run.samples(pictures, _end_us(task)))
         run.decoded_us = max(run.decoded_us, pictures.passed_us)
 
-    def _analyse_window(self, run: "_Analysis", task: AnalysisTask) -> None:
+    def _analyse_window(self, run: _Analysis, task: AnalysisTask) -> None:
         """The first picture is decoded before any is analysed, so that a retry repeats none."""
         start_us, end_us = task.window.start_us, task.window.end_us
         has_rest = run.continued is not None and run.wants_more and not run.may_skip_rest

@@ -7,8 +7,7 @@ from abc import abstractmethod
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
-
-from typing_extensions import override
+from typing import override
 
 from kilocam.analysis.enrichments.declaration import EnrichmentService
 from kilocam.analysis.enrichments.work_queue import WorkQueue

@@ -3,9 +3,7 @@
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextvars import ContextVar
-from typing import TypeVar
-
-from typing_extensions import override
+from typing import override
 
 from kilocam.analysis.retry import AttemptOutcome, Retry
 
@@ -15,7 +13,6 @@ MAX_RUNNING = 32
 """Requests of one enrichment. Each may hold footage, and wait for a connection."""
 AWAY_S = 1.0
 """The pause of a tenant whose database has failed."""
-_T = TypeVar("_T")
 _report_wait: ContextVar[Callable[[], None]] = ContextVar("report_wait", default=lambda: None)
 
 
@@ -56,7 +53,7 @@ class ReportingRetry(Retry):
     """Tells `TenantTurns` of a slow call, and of the pause after a failed one."""
 
     @override
-    async def attempt(self, operation: str, call: Awaitable[_T]) -> _T | AttemptOutcome:
+    async def attempt[T](self, operation: str, call: Awaitable[T]) -> T | AttemptOutcome:
         timer = asyncio.get_running_loop().call_later(SLOW_S, _report_wait.get())
         try:
             return await super().attempt(operation, call)

@@ -5,10 +5,10 @@ from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Generic, Literal, Protocol, TypeVar
+from typing import Any, Literal, Protocol
 
 from kilocam.analysis.enrichments.database_waits import ReportingRetry, TenantTurns
-from kilocam.analysis.enrichments.work_queue import RequestT, WorkQueue
+from kilocam.analysis.enrichments.work_queue import CameraRequest, WorkQueue
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.analysis.pictures import PieceSource, StoredPieces
@@ -42,10 +42,6 @@ class _Costly(Protocol):
     def cost_us(self) -> int: ...
 
 
-_T = TypeVar("_T")
-_OutcomeT = TypeVar("_OutcomeT", bound=_Costly)
-
-
 class DatabaseAway(Exception):
     """Ends a request; it is no fault of the enrichment."""
 
@@ -74,7 +70,7 @@ class PastWindows:
 
 
 @dataclass(eq=False)
-class EnrichmentService(ABC, Generic[RequestT]):
+class EnrichmentService[RequestT: CameraRequest](ABC):
     """The selection, the run and the result of one enrichment. The runner calls its methods."""
 
     footage: PieceSource
@@ -180,19 +176,21 @@ class EnrichmentService(ABC, Generic[RequestT]):
         """The footage of the picture at a time."""
         return await read_footage(self.footage, key, at_us, at_us + PICTURE_US, TIMEOUT_S)
 
-    async def compute(self, workers: TaskWorkers[_T, _OutcomeT], task: _T) -> _OutcomeT:
+    async def compute[T, OutcomeT: _Costly](
+        self, workers: TaskWorkers[T, OutcomeT], task: T
+    ) -> OutcomeT:
         """Run a task; its CPU time counts against the share."""
         outcome = await workers.do(task)
         self.counts["cost_us"] += outcome.cost_us
         return outcome
 
-    async def load(self, operation: str, call: Awaitable[_T]) -> _T:
+    async def load[T](self, operation: str, call: Awaitable[T]) -> T:
         """Ask the database once; raises `DatabaseAway`."""
         if isinstance(result := await self._retry.attempt(operation, call), AttemptOutcome):
             raise DatabaseAway("away")
         return result
 
-    async def store(self, operation: str, call: Callable[[], Awaitable[_T]]) -> _T:
+    async def store[T](self, operation: str, call: Callable[[], Awaitable[T]]) -> T:
         """Write to the database, with some attempts; raises `DatabaseAway`."""
         result = await self._retry.attempt_repeatedly(operation, call)
         if isinstance(result, AttemptOutcome):

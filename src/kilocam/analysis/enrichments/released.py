@@ -6,9 +6,7 @@ Each is a service with a runner of its own. `released_names.py` finds them.
 from collections import Counter
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
-from typing import Any
-
-from typing_extensions import override
+from typing import Any, override
 
 from kilocam.analysis.enrichments.declaration import Enrichment, EnrichmentService, always_on
 from kilocam.analysis.enrichments.ocr.request_queue import OcrOptions

@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field, replace
 from itertools import groupby
-from typing import Any, TypeVar
+from typing import Any
 
 from kilocam.analysis.enrichments.declaration import DatabaseAway, EnrichmentService, PastWindows
 from kilocam.analysis.enrichments.enrichment_loop import EnrichmentLoop, failure_of
@@ -21,7 +21,6 @@ from kilocam.core import SECOND_US, Clock, KilocamError
 from kilocam.events.kinds.stored_analysis import StoredAnalysis, StoredEvent
 
 _log = logging.getLogger(__name__)
-_T = TypeVar("_T")
 MAX_ATTEMPTS, RETRY_S = 3, 1.0
 _SETTLE_S = 60
 """Of footage time. Every vote and delay of a service ends within it."""
@@ -171,7 +170,7 @@ class Replay:
             self.state.failure_count = 0
         return True
 
-    async def in_turn(self, call: Callable[[], Awaitable[_T]]) -> _T:
+    async def in_turn[T](self, call: Callable[[], Awaitable[T]]) -> T:
         """Use the workers, which serve live requests in between."""
         async with self._turn:
             begun_s = time.monotonic()

@@ -3,7 +3,7 @@
 import math
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterator
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 from kilocam.core import CameraKey
 
@@ -16,10 +16,7 @@ class CameraRequest(Protocol):
         """The camera."""
 
 
-RequestT = TypeVar("RequestT", bound=CameraRequest)
-
-
-class WorkQueue(Generic[RequestT]):
+class WorkQueue[RequestT: CameraRequest]:
     """Requests by camera, in order of arrival. Its owner decides which one comes next.
 
     Args:

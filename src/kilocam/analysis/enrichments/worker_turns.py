@@ -4,11 +4,10 @@ import asyncio
 import time
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
-from typing import Any
+from typing import Any, override
 
-from typing_extensions import override
-
-from kilocam.analysis.workers.worker_pool import Outcome, PoolOptions, Task, WorkerPool
+from kilocam.analysis.workers.ipc import WorkerTask
+from kilocam.analysis.workers.worker_pool import PoolOptions, WorkerPool
 
 TURN_S = 15.0
 """Long against the start of a worker, and short against the minute after which requests expire."""
@@ -43,7 +42,7 @@ class WorkerTurns:
             self._holder, self._ends_s = pool, time.monotonic() + self._turn_s
 
 
-class AlternatingPool(WorkerPool[Task, Outcome]):
+class AlternatingPool[Task: WorkerTask, Outcome](WorkerPool[Task, Outcome]):
     """A pool whose tasks wait for its turn."""
 
     def __init__(self, command: Sequence[str], options: PoolOptions, turns: WorkerTurns) -> None:

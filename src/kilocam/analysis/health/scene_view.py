@@ -41,7 +41,7 @@ class SceneView:
     size: tuple[int, ...] = ()
 
     @classmethod
-    def of(cls, scene: SceneFeatures, at_us: int) -> "SceneView":
+    def of(cls, scene: SceneFeatures, at_us: int) -> SceneView:
         """The view of a single picture."""
         return cls(scene.edges, scene.brightness, scene.spread, scene.detail, at_us)
 

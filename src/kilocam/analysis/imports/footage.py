@@ -53,7 +53,7 @@ class ImportedWindow:
             self.sampled += piece.sampled
             self.bits += piece.sampled * log2(piece.complexity / piece.sampled)
 
-    def ended(self, end_us: int) -> "ImportedWindow":
+    def ended(self, end_us: int) -> ImportedWindow:
         """The complete window."""
         return replace(self, window=replace(self.window, end_us=max(end_us, self.start_us + 1)))
 

@@ -94,5 +94,5 @@ def _installed_source(name: str, directory: Path) -> tuple[str, str]:
 def _read_progress(files: InstallFiles) -> SetupProgress:
     try:
         return SetupProgress(*json.loads(files.read("progress")))
-    except (ValueError, TypeError):  # it has not been written yet
+    except ValueError, TypeError:  # it has not been written yet
         return SetupProgress(files.name, "checking")

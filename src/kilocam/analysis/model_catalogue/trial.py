@@ -166,7 +166,7 @@ def try_speech_model(model: Model) -> None:
         raise ModelError("it does not understand a known recording")
 
 
-def known_speech() -> "AudioSegment":
+def known_speech() -> AudioSegment:
     """A real voice that says "He was not an ill-disposed young man"."""
     from kilocam.analysis.enrichments.audio.audio_reader import AudioSegment
     from kilocam.media.codecs import decode_audio_file

@@ -50,7 +50,7 @@ def _value(key: str, value: object, kind: object, nested: Mapping[str, type[Any]
     how, read = _KINDS[kind]
     try:
         return read(value)
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         raise ValueError(f"{key} is {_shown(value)}: write it as {how}") from None
 
 

@@ -11,7 +11,6 @@ import os
 from collections.abc import Callable, Iterator
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
-from typing import TypeVar
 
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.models.json_fields import parse_fields
@@ -63,7 +62,6 @@ OPTIONAL_MODELS = frozenset({
     LARGE_VISION_MODEL, FACE_MODEL, LARGE_YOLOX_MODEL, *SPEECH_MODELS,
 })  # fmt: skip
 """Both together are the catalogue; all other models are the user's own."""
-_T = TypeVar("_T")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -125,7 +123,7 @@ class ModelManifest:
         return json.dumps(asdict(self), indent=2) + "\n"
 
     @classmethod
-    def from_json(cls, text: str) -> "ModelManifest":
+    def from_json(cls, text: str) -> ModelManifest:
         """Parse the JSON of `to_json`.
 
         Raises:
@@ -272,7 +270,7 @@ def file_digest(file: Path) -> str:
         return hashlib.file_digest(content, "sha256").hexdigest()
 
 
-def _read(reference: str, file: Path, read: Callable[[Path], _T]) -> _T:
+def _read[T](reference: str, file: Path, read: Callable[[Path], T]) -> T:
     try:
         return read(file)
     except (OSError, ValueError) as error:  # ValueError: the name has a null character
@@ -323,5 +321,5 @@ def _is_usable(file: Path) -> bool:
     try:
         manifest = _read_manifest(file.stem, file)
         return _has_reference(manifest, file.stem) and (file.parent / manifest.file).is_file()
-    except (OSError, ValueError, ModelError):
+    except OSError, ValueError, ModelError:
         return False

@@ -1,8 +1,7 @@
 """Runs a model's network in ONNX Runtime, on one thread, because there is one worker per core."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
+from importlib.util import find_spec
 from pathlib import Path
 
 import numpy as np
@@ -11,6 +10,7 @@ from numpy.typing import NDArray
 from kilocam.analysis.errors import ModelError, format_error
 from kilocam.analysis.models.execution_providers import PROVIDERS, ExecutionProvider
 from kilocam.analysis.models.manifest import Model
+from kilocam.analysis.models.openvino_session import OpenvinoSession
 from kilocam.core.imports import deferred_import
 from kilocam.core.machine.heap import return_freed_memory
 from kilocam.core.types.accelerators import Accelerator
@@ -111,6 +111,8 @@ def _open_session(
 ) -> onnxruntime.InferenceSession:
     """ONNX Runtime turns to the CPU if an accelerator fails; here that is an error."""
     provider = PROVIDERS[accelerator]
+    if provider.openvino_device:
+        return _open_in_openvino(model, file, accelerator)
     if not set(provider.names) <= set(onnxruntime.get_available_providers()):
         raise ModelError(
             f"analysis.accelerator is {accelerator}, but the installed ONNX Runtime has no "
@@ -131,6 +133,20 @@ def _open_session(
         raise _start_error(model, accelerator, "ONNX Runtime has logged the reason")
     session.disable_fallback()  # older versions ignore `enable_fallback`
     return session
+
+
+def _open_in_openvino(model: Model, file: str, accelerator: Accelerator) -> OpenvinoSession:
+    provider = PROVIDERS[accelerator]
+    if find_spec(provider.package) is None:
+        raise ModelError(
+            f"analysis.accelerator is {accelerator}, but OpenVINO is missing; "
+            f"install {provider.package}, or remove the setting"
+        )
+    try:
+        network = model.path(file) if file else model.network
+        return OpenvinoSession(network, provider.openvino_device, provider.options)
+    except Exception as error:  # OpenVINO's errors have no narrower common type
+        raise _start_error(model, accelerator, format_error(error)) from error
 
 
 def _options(model: Model, file: str) -> onnxruntime.SessionOptions:
@@ -161,13 +177,9 @@ def _has_vnni() -> bool:
 def _load(
     network: bytes | Path, options: onnxruntime.SessionOptions, provider: ExecutionProvider
 ) -> onnxruntime.InferenceSession:
-    if provider.optimises_itself:
-        options.graph_optimization_level = onnxruntime.GraphOptimizationLevel.ORT_DISABLE_ALL
-    if provider.is_nvidia and hasattr(onnxruntime, "preload_dlls"):  # since version 1.21
+    if provider.is_nvidia:
         onnxruntime.preload_dlls()  # finds the libraries of CUDA that pip has installed
-    first, *others = provider.names
-    providers = [(first, dict(provider.options)), *others]
-    return onnxruntime.InferenceSession(network, options, providers, enable_fallback=False)
+    return onnxruntime.InferenceSession(network, options, provider.names, enable_fallback=False)
 
 
 def _start_error(model: Model, accelerator: Accelerator, reason: str) -> ModelError:

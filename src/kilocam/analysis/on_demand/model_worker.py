@@ -14,13 +14,12 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, closing, suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import Generic
 
 from kilocam.analysis import ModelError, PoolOptions, WorkerError, WorkerPool, load_manifest
 from kilocam.analysis.enrichments.worker import enrichment_command
 from kilocam.analysis.errors import AnalysisError, WorkerStartError
 from kilocam.analysis.models.manifest import is_installed
-from kilocam.analysis.workers.worker_pool import Outcome, Task
+from kilocam.analysis.workers.ipc import WorkerTask
 from kilocam.core.background import in_background
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.network.stream_server import StreamServer
@@ -38,7 +37,7 @@ AWAITED = PoolOptions(workers=1, start_s=120, task_s=120)
 _MAX_LINE_BYTES = 4 * 1024 * 1024
 _CONNECTION_S = 300.0
 
-_Request = tuple[Sequence[Task], asyncio.Future[Sequence[Outcome]]]
+type _Request[Task, Outcome] = tuple[Sequence[Task], asyncio.Future[Sequence[Outcome]]]
 
 
 def installed_reference(name: str, directory: Path) -> str:
@@ -48,7 +47,7 @@ def installed_reference(name: str, directory: Path) -> str:
     return name
 
 
-class ModelWorker(Generic[Task, Outcome]):
+class ModelWorker[Task: WorkerTask, Outcome]:
     """The worker of a `kind`, for the model that `name` gives; it answers within `serving`."""
 
     def __init__(

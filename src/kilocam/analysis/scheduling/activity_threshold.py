@@ -58,7 +58,7 @@ class ActivityThreshold:
     """A level up to `MIN_LEVEL` with its `_median_and_upper`, until another value is learnt."""
 
     @classmethod
-    def from_levels(cls, levels: Sequence[float]) -> "ActivityThreshold":
+    def from_levels(cls, levels: Sequence[float]) -> ActivityThreshold:
         """Continue with the `levels` of an earlier threshold.
 
         They are in order of size, not of time. That does no harm, because new values soon outnumber

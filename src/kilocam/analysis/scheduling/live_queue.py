@@ -12,7 +12,6 @@ Such a camera is checked when a window arrives: an older one would give its even
 import heapq
 from collections.abc import Callable
 from itertools import count
-from typing import TypeAlias
 
 from kilocam.analysis.scheduling.camera_state import CameraQueueState, LiveQueueState
 from kilocam.analysis.scheduling.load_control import LOW_QUIET_DELAY_US
@@ -31,7 +30,7 @@ _NEXT_WINDOW_US, _MAX_FRESH_WAIT_US = 3_000_000, 20_000_000
 """A stale window is taken if no other follows in the first time, or after a wait of the second."""
 _ROUND_WEIGHT = 0.05
 
-_Entry: TypeAlias = tuple[int, int, CameraQueueState]
+type _Entry = tuple[int, int, CameraQueueState]
 """Time, token and camera. An entry is valid if its token is the camera's."""
 
 

@@ -95,7 +95,7 @@ class Scheduler:
         return self._queues.effort
 
     @property
-    def totals(self) -> "Counter[str]":
+    def totals(self) -> Counter[str]:
         """Counts over all cameras: `offered`, `looked` (analysed), `pending`, `skipped_...`."""
         return Counter(self._queues.counters.totals)
 

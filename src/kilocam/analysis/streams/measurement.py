@@ -38,7 +38,7 @@ class StreamMeasurement:
         retry_us = FIRST_RETRY_US << self.attempts if can_learn else MEASURE_EVERY_US
         return abs(now_us - self.measured_us) >= min(retry_us, MEASURE_EVERY_US)
 
-    def after(self, found: StreamComparison, session: int, now_us: int) -> "StreamMeasurement":
+    def after(self, found: StreamComparison, session: int, now_us: int) -> StreamMeasurement:
         """Add a comparison; what it does not tell stays as it was."""
         is_same_session, alignment = session == self.session, self.alignment
         if found.main is not None:

@@ -14,13 +14,9 @@ from dataclasses import dataclass, fields, is_dataclass, make_dataclass
 from enum import Enum
 from functools import cache, partial
 from operator import attrgetter
-from typing import Any, BinaryIO, Generic, Protocol, TypeVar
-
-from typing_extensions import override
+from typing import Any, BinaryIO, Protocol, override
 
 from kilocam.analysis.errors import FootageAwayError, FootageError
-
-Outcome = TypeVar("Outcome")
 
 LENGTH = struct.Struct(">I")
 MAX_MESSAGE = 256 * 1024 * 1024
@@ -40,7 +36,7 @@ class WorkerFailed:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class TaskDone(Generic[Outcome]):
+class TaskDone[Outcome]:
     """The task succeeded."""
 
     outcome: Outcome
@@ -67,7 +63,7 @@ class BatchDone:
     rss_bytes: int
 
 
-def unpack_answer(answer: TaskDone[Outcome] | FootageUnreadable) -> Outcome:
+def unpack_answer[Outcome](answer: TaskDone[Outcome] | FootageUnreadable) -> Outcome:
     """The outcome of a task; raises `FootageError` if its footage was unreadable."""
     if isinstance(answer, FootageUnreadable):
         raise (FootageAwayError if answer.is_away else FootageError)(answer.text)

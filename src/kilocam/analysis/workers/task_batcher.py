@@ -10,11 +10,10 @@ from collections import deque
 from collections.abc import Callable, Hashable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Generic
 
 from kilocam.analysis.errors import AnalysisError, WorkerError
-from kilocam.analysis.workers.ipc import Answer, unpack_answer
-from kilocam.analysis.workers.worker_pool import Outcome, Task, WorkerPool
+from kilocam.analysis.workers.ipc import Answer, WorkerTask, unpack_answer
+from kilocam.analysis.workers.worker_pool import WorkerPool
 from kilocam.core.cache import Cache
 
 _FEW_WORKERS = 4
@@ -30,7 +29,7 @@ def batches_per_worker(workers: int) -> int:
     return 1 if workers <= _FEW_WORKERS else 2
 
 
-class TaskBatcher(Generic[Task, Outcome]):
+class TaskBatcher[Task: WorkerTask, Outcome]:
     """`TaskWorkers` over a pool; `run` it until it is cancelled.
 
     The caller limits the length of batches by the number of tasks that it passes in at a time.

@@ -23,7 +23,6 @@ from kilocam.analysis.workers.ipc import (
     Answer,
     BatchDone,
     FootageUnreadable,
-    Outcome,
     TaskDone,
     WorkerFailed,
     WorkerReady,
@@ -50,7 +49,7 @@ _STATM = "/proc/self/statm"
 
 
 def serve_tasks(
-    prepare: Callable[[], Callable[[Any], Outcome]],
+    prepare: Callable[[], Callable[[Any], object]],
     tasks: BinaryIO,
     answers: BinaryIO,
     first_step: Callable[[list[Any]], Sequence[object]] = lambda batch: batch,
@@ -125,7 +124,7 @@ def prepare_process(
 
 def load_analyser(
     models: Path, detector: str = DETECTOR_MODEL, *, accelerator: Accelerator = "cpu"
-) -> "WindowAnalyser":
+) -> WindowAnalyser:
     """Load an analyser for tasks that contain their footage."""
     from kilocam.analysis.detection.footage_analyser import FootageAnalyser
     from kilocam.analysis.detection.plugins import make_detector

@@ -19,7 +19,7 @@ import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Generic, Self, TypeVar
+from typing import Self
 
 from kilocam.analysis.canary.comparison import ComparisonOutcome, ComparisonTask
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
@@ -41,9 +41,6 @@ from kilocam.core.machine.heap import COMPACT_HEAP
 from kilocam.core.machine.process_progress import ProgressDeadline, progress_timeout
 from kilocam.core.machine.resources import machine_cores
 from kilocam.core.types.accelerators import GRAPHICS_ACCELERATORS, split_accelerator
-
-Task = TypeVar("Task", bound=WorkerTask)
-Outcome = TypeVar("Outcome")
 
 _log = logging.getLogger(__name__)
 
@@ -92,7 +89,7 @@ def worker_command(models: Path, kind: str = "look", *names: str) -> tuple[str, 
     return (sys.executable, "-m", "kilocam.analysis.workers.worker", kind, str(models), *names)
 
 
-class WorkerPool(Generic[Task, Outcome]):
+class WorkerPool[Task: WorkerTask, Outcome]:
     """Runs tasks of one kind in `options.workers` processes; an async context manager."""
 
     def __init__(self, command: Sequence[str], options: PoolOptions | None = None) -> None:
@@ -262,7 +259,7 @@ class WorkerPool(Generic[Task, Outcome]):
             await self._end_batch(worker)
         return done.answers
 
-    async def _take_slot(self, *, may_follow: bool) -> "_WorkerProcess | None":
+    async def _take_slot(self, *, may_follow: bool) -> _WorkerProcess | None:
         """Wait for a free slot, or with `may_follow` for a busy worker, which is returned."""
         async with self._first_in_line:
             while self._taken_slots >= self.size:
@@ -273,11 +270,11 @@ class WorkerPool(Generic[Task, Outcome]):
             self._taken_slots += 1
             return None
 
-    def _can_follow(self, worker: "_WorkerProcess") -> bool:
+    def _can_follow(self, worker: _WorkerProcess) -> bool:
         stays = worker in self._all and not worker.leaving and worker.command == self._command
         return stays and worker.batch_count == 1
 
-    async def _fill_slot(self, prefers: int | None) -> "_WorkerProcess":
+    async def _fill_slot(self, prefers: int | None) -> _WorkerProcess:
         try:
             worker = await self._take_worker(prefers)
         except BaseException:
@@ -290,7 +287,7 @@ class WorkerPool(Generic[Task, Outcome]):
         self._taken_slots -= 1
         self._has_room.set()
 
-    async def _end_batch(self, worker: "_WorkerProcess") -> None:
+    async def _end_batch(self, worker: _WorkerProcess) -> None:
         worker.batch_count -= 1
         stays = worker in self._all and not worker.leaving
         if stays:
@@ -308,13 +305,13 @@ class WorkerPool(Generic[Task, Outcome]):
         finally:
             self._free_slot()
 
-    def _replace_if_old(self, worker: "_WorkerProcess") -> None:
+    def _replace_if_old(self, worker: _WorkerProcess) -> None:
         """Start a successor after `max_tasks` tasks, unless another one is starting."""
         starting = self._replacement is not None and not self._replacement.done()
         if worker.tasks >= self.options.max_tasks and not starting:
             self._replacement = asyncio.create_task(self._replace(worker))
 
-    async def _replace(self, worker: "_WorkerProcess") -> None:
+    async def _replace(self, worker: _WorkerProcess) -> None:
         try:
             successor = await self._start()
         except (WorkerError, ModelError) as error:
@@ -329,7 +326,7 @@ class WorkerPool(Generic[Task, Outcome]):
             self._idle.remove(worker)
             await self._retire(worker)
 
-    async def _take_worker(self, prefers: int | None) -> "_WorkerProcess":
+    async def _take_worker(self, prefers: int | None) -> _WorkerProcess:
         if prefers is not None:
             self._idle.sort(key=lambda worker: worker.pid == prefers)
         while self._idle:
@@ -339,7 +336,7 @@ class WorkerPool(Generic[Task, Outcome]):
             await self._retire(worker)
         return await self._start()
 
-    async def _start(self) -> "_WorkerProcess":
+    async def _start(self) -> _WorkerProcess:
         command = self._command
         try:
             process = await start_process(command, env={**COMPACT_HEAP, **os.environ})
@@ -357,18 +354,18 @@ class WorkerPool(Generic[Task, Outcome]):
             raise
         return worker
 
-    async def _discard(self, worker: "_WorkerProcess", error: BaseException) -> None:
+    async def _discard(self, worker: _WorkerProcess, error: BaseException) -> None:
         if isinstance(error, _DeadlineExceeded):
             self.counts.overdue += 1
         elif isinstance(error, WorkerError):
             self.counts.crashed += 1
         await self._stop(worker, 0)
 
-    async def _retire(self, worker: "_WorkerProcess") -> None:
+    async def _retire(self, worker: _WorkerProcess) -> None:
         self.counts.recycled += 1
         await self._stop(worker, self.options.stop_s)
 
-    async def _stop(self, worker: "_WorkerProcess", grace_s: float) -> None:
+    async def _stop(self, worker: _WorkerProcess, grace_s: float) -> None:
         self._all.discard(worker)
         self._stopping.add(worker)
         await worker.stop(grace_s)
@@ -453,8 +450,6 @@ class _WorkerProcess:
         """Close the worker's input, wait and kill it; returns after the process has exited."""
         self._input.close()
         exited = asyncio.create_task(self._process.wait())
-        # `asyncio.timeout` is unsafe here: before Python 3.11.4 it ends at once in a task that was
-        # cancelled, and the process would not be killed.
         await asyncio.wait([exited], timeout=grace_s)
         if self._process.returncode is None:
             self._process.kill()

@@ -5,7 +5,6 @@ area is at both, because only the site has the pictures.
 """
 
 from collections.abc import Mapping, Sequence
-from typing import TypeAlias
 from zlib import crc32
 
 from kilocam.api.endpoints.cameras.cameras import OneCamera
@@ -25,7 +24,7 @@ from kilocam.sites.forwarding.dispatcher import need_admin
 from kilocam.sites.forwarding.site_calls import AnyEndpoint, SiteCalls
 
 _HIDING = frozenset({"mask", "blur"})
-_NamedRule: TypeAlias = OneRule | PutRule
+type _NamedRule = OneRule | PutRule
 
 
 class SiteRules:

@@ -93,7 +93,7 @@ class AlertStreamRoute(RouteSet):
             self._alerts(caller, after), partial(self._identity.check_session, request)
         )
 
-    async def _alerts(self, caller: Caller, after: int) -> AsyncGenerator[str, None]:
+    async def _alerts(self, caller: Caller, after: int) -> AsyncGenerator[str]:
         with self._listeners.count():
             changed = await self._feed.latest_cursor(caller.tenant)
             unread: list[AlertReference] = []

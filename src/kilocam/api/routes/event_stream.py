@@ -59,7 +59,7 @@ class _Keepalive:
     """None: the listener has no regions."""
 
 
-_Changes = AsyncGenerator[Changed | _Keepalive, None]
+_Changes = AsyncGenerator[Changed | _Keepalive]
 
 
 class EventStreamRoutes(RouteSet):
@@ -155,7 +155,7 @@ class EventStreamRoutes(RouteSet):
                     try:
                         if changed := await follower.next(KEEPALIVE_S):
                             yield changed
-                    except (EventsUnavailable, FleetUnavailable):
+                    except EventsUnavailable, FleetUnavailable:
                         await asyncio.sleep(RETRY_S)
                     if follower.cursor == cursor or follower.silent != silent:
                         yield _keepalive(follower)
@@ -165,7 +165,7 @@ def _keepalive(follower: EventFollower) -> _Keepalive:
     return _Keepalive(follower.cursor, follower.silent if follower.has_regions else None)
 
 
-async def _format_changes(changes: _Changes) -> AsyncGenerator[str, None]:
+async def _format_changes(changes: _Changes) -> AsyncGenerator[str]:
     async with aclosing(changes):
         async for each in changes:
             if not isinstance(each, _Keepalive):

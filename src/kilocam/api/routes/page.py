@@ -2,13 +2,13 @@
 
 import asyncio
 from pathlib import Path
+from typing import override
 
 from fastapi import FastAPI
 from starlette.requests import Request
 from starlette.responses import HTMLResponse, Response
 from starlette.staticfiles import StaticFiles
 from starlette.types import Scope
-from typing_extensions import override
 
 from kilocam.api.proxies import BASE_PATH, INGRESS_PATH
 from kilocam.fleet.access import Problem

@@ -179,7 +179,7 @@ class ShareLinkRoutes(RouteSet):
         try:
             tenant, case_id, secret = text.split(".")
             case = await self.cases.documents.get(tenant, Case, case_id)
-        except (ValueError, FleetNotFound, InvalidFleetRequest):
+        except ValueError, FleetNotFound, InvalidFleetRequest:
             raise Unauthenticated(_ENDED) from None
         link = case.find_link(secret)
         if link is None or link.expires_us <= self.clock.wall_us():

@@ -76,7 +76,7 @@ class Claim:
     """`number`, a unit, `time`, `date` (month times 100 plus day), `year`, `weekday`, `recent`."""
     value: float
     words: str = field(default="", compare=False)
-    other: "Claim | None" = field(default=None, compare=False)
+    other: Claim | None = field(default=None, compare=False)
     """What the words may mean instead: "2:30" can be in the afternoon."""
 
 

@@ -7,7 +7,7 @@ uses the arguments that are idle here. `CallerReads` chooses between the two for
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, tzinfo
-from typing import Any, Literal, Protocol, TypeVar
+from typing import Any, Literal, Protocol
 
 from kilocam.alerts.abilities import AbilityReader
 from kilocam.alerts.saved_searches import SavedSearchStore
@@ -387,8 +387,7 @@ async def load_drawn_rules(store: CameraRuleStore, caller: Caller) -> list[Camer
     return [each for each in rules if caller.principal.sees(each.camera)]
 
 
-Answer = TypeVar("Answer")
-UseReads = Callable[[LocalReads], Coroutine[Any, Any, Answer]]
+type UseReads[Answer] = Callable[[LocalReads], Coroutine[Any, Any, Answer]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -402,7 +401,7 @@ class ReadPurpose:
 class ReadsAcrossSites(Protocol):
     """Opens the reads of a tenant that has a site."""
 
-    async def run(
+    async def run[Answer](
         self,
         caller: Caller,
         use: UseReads[Answer],
@@ -420,7 +419,7 @@ class CallerReads:
     load_sites: Callable[[str], Awaitable[Sequence[object]]]
     across_sites: ReadsAcrossSites
 
-    async def run(
+    async def run[Answer](
         self,
         caller: Caller,
         use: UseReads[Answer],

@@ -92,7 +92,7 @@ class Evidence:
             id_ = (
                 UUID(handle) if handle[22:] else UUID(bytes=base64.urlsafe_b64decode(f"{handle}=="))
             )
-        except (ValueError, binascii.Error):
+        except ValueError, binascii.Error:
             raise WrongCall(f"{handle!r} is no handle of an event: use find first") from None
         return await self.finder.data.event(str(id_))
 

@@ -80,7 +80,7 @@ class AssignedCamera:
         return self.keep_us if self.own_keep or self.declared else default_us
 
     @property
-    def spec(self) -> "CameraSpec":
+    def spec(self) -> CameraSpec:
         """The stream that is the camera's footage, for `kilocam.cameras.ingest`."""
         from kilocam.cameras.ingest import CameraSpec  # the supervisor starts sooner without it
 
@@ -93,7 +93,7 @@ class AssignedCamera:
         return bool(self.detect_url) and self.options.record != "sub"
 
     @property
-    def specs(self) -> "tuple[CameraSpec, ...]":
+    def specs(self) -> tuple[CameraSpec, ...]:
         """All streams to connect."""
         if not self.has_two_streams:
             return (self.spec,)
@@ -101,7 +101,7 @@ class AssignedCamera:
         return self.spec, replace(self.spec, camera=name, url=self.detect_url)
 
 
-def share_places(networks: "TenantNetworks", cameras: Sequence[AssignedCamera]) -> None:
+def share_places(networks: TenantNetworks, cameras: Sequence[AssignedCamera]) -> None:
     """Tell `networks` where the cameras are, if any of them needs a rule."""
     is_needed = any(each.restricted and not each.elsewhere for each in cameras)
     networks.set_cameras([each.place for each in cameras] if is_needed else ())

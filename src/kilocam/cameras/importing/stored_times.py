@@ -5,7 +5,6 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 from operator import attrgetter
-from typing import TypeVar
 
 from kilocam.core import MINUTE_US, CameraKey, GapCause, Piece, Span, merge_spans, now_us
 from kilocam.recording.log import JITTER_TOLERANCE_US, Archive, IndexEntry, parse_name
@@ -21,7 +20,6 @@ _MAX_OVERLAP_US = 3_000_000
 _MAX_DELAY_US = 1_500_000
 """Of a moved file's end, so that delays do not add up over a day."""
 _END = attrgetter("end_us")
-_Timed = TypeVar("_Timed", Piece, IndexEntry)
 
 
 class TimeUse(Enum):
@@ -111,7 +109,7 @@ class StoredTimes:
         marks = self._archive.marks(self._key, at_us - reach_us, at_us + reach_us)
         return [each.entry for each in marks if each.epoch == IMPORT_EPOCH]
 
-    def judge(self, piece: _Timed) -> tuple[TimeUse, _Timed]:
+    def judge[Timed: (Piece, IndexEntry)](self, piece: Timed) -> tuple[TimeUse, Timed]:
         """What is at the time of a piece, and the piece; it ends where another import begins."""
         span = Span(start_us=piece.wall_us, end_us=piece.wall_us + max(1, piece.duration_us))
         known = self._known

@@ -11,9 +11,7 @@ import re
 import shutil
 from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, BinaryIO
-
-from typing_extensions import override
+from typing import TYPE_CHECKING, BinaryIO, override
 
 from kilocam.cameras.importing.errors import UploadNotFound, missing_upload
 from kilocam.cameras.importing.messages import UploadedFile
@@ -50,7 +48,7 @@ class _DecryptedFile(io.RawIOBase):
         return self._file.seek(offset, whence)
 
     @override
-    def readinto(self, buffer: "WriteableBuffer", /) -> int:
+    def readinto(self, buffer: WriteableBuffer, /) -> int:
         view, offset = memoryview(buffer), self._file.tell()
         data = self._key.apply(self._file.read(len(view)), offset)
         view[: len(data)] = data

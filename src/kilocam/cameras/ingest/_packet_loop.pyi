@@ -1,16 +1,12 @@
-from typing import TypeVar
-
 from kilocam.core import PieceFlag
-
-_Piece = TypeVar("_Piece", bound=tuple[object, ...])
 
 SOURCE_CRC: int
 
 class ScannerState: ...  # with the slots of its namesake in packet_scanner.py
 class SamplerState: ...  # with the slots of its namesake in frame_complexity.py
 
-def scan_piece(
-    piece_type: type[_Piece],  # ScannedPiece
+def scan_piece[Piece: tuple[object, ...]](
+    piece_type: type[Piece],  # ScannedPiece
     flag_values: tuple[PieceFlag, ...],  # the flags with the values 0 to 15
     kinds: bytes,  # see `byte_kinds`
     header: int,  # see `SkippablePackets`
@@ -18,6 +14,6 @@ def scan_piece(
     data: bytes,
     pos: int,
     size: int,
-    pieces: list[_Piece],
+    pieces: list[Piece],
     /,
 ) -> tuple[int, int]: ...

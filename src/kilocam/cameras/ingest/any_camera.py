@@ -1,7 +1,6 @@
 """Opens a camera of any kind: one that streams, or one whose pictures are fetched."""
 
 from collections.abc import Callable
-from typing import TypeAlias
 
 from kilocam.cameras.ingest.connect import HANDSHAKE_S, CameraConnection, Dialler
 from kilocam.cameras.ingest.errors import ConnectFailed
@@ -16,8 +15,8 @@ from kilocam.cameras.ingest.transport.choice import TransportChoice
 from kilocam.core import CameraSession
 from kilocam.core.types.camera_options import Transport
 
-AnyConnection: TypeAlias = CameraConnection | SnapshotConnection
-AnySession: TypeAlias = RtspSession | SnapshotSession
+type AnyConnection = CameraConnection | SnapshotConnection
+type AnySession = RtspSession | SnapshotSession
 
 
 async def open_camera(

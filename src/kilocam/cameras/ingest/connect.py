@@ -120,7 +120,7 @@ class TcpDialler:
         self._rule_source = rule_source
 
     @classmethod
-    def with_present_rule(cls) -> "TcpDialler":
+    def with_present_rule(cls) -> TcpDialler:
         """A dialler for one camera, which keeps the rule of `limit_connections` afterwards."""
         return cls(rule_source=_RULE_SOURCE.get())
 

@@ -138,7 +138,7 @@ class RtspSession(SessionState):
         arrival_clock: ArrivalClock,
         now_us: int,
         last_freeze: Callable[[], tuple[int, int]],
-        on_end: Callable[["RtspSession", ConnectFailed], None],
+        on_end: Callable[[RtspSession, ConnectFailed], None],
         session_count: Callable[[], int] = lambda: 1,
     ) -> None:
         reference = reference_track(session.tracks)

@@ -48,7 +48,7 @@ _SDP = build_sdp(
 class SnapshotConnection:
     """A snapshot address that has given its first picture; fields as in `CameraConnection`."""
 
-    connection: "SnapshotClient"
+    connection: SnapshotClient
     source: str
     rest: bytes
     """The first picture."""
@@ -83,7 +83,7 @@ class SnapshotSession:
         sink: PieceSink,
         arrival_clock: ArrivalClock,
         now_us: int,
-        on_end: Callable[["SnapshotSession", ConnectFailed], None],
+        on_end: Callable[[SnapshotSession, ConnectFailed], None],
     ) -> None:
         self.session = session
         self.transport = connected.transport
@@ -141,7 +141,7 @@ class SnapshotSession:
         self._on_end(self, failure)
         return 0
 
-    def _finish(self, fetch: "asyncio.Task[bytes]", now_us: int) -> None:
+    def _finish(self, fetch: asyncio.Task[bytes], now_us: int) -> None:
         try:
             picture = fetch.result()
         except ConnectFailed as failure:

@@ -8,7 +8,6 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
 from functools import lru_cache, partial
-from typing import TypeAlias
 
 import psutil
 
@@ -24,7 +23,7 @@ _LOAD_EVERY_S = 5.0
 _RESOLVE_EVERY_S = 30.0
 _NEW_NAMES_S = 1.0
 """How long a connection waits for the addresses of cameras whose names are new."""
-_Holders: TypeAlias = dict[str, set[str]]
+type _Holders = dict[str, set[str]]
 
 
 class TenantNetworks:

@@ -114,7 +114,7 @@ class OnvifDevice:
         self._device_clock = DeviceClock()
 
     @classmethod
-    def for_camera(cls, url: str, camera_url: str, **options: Any) -> "OnvifDevice":
+    def for_camera(cls, url: str, camera_url: str, **options: Any) -> OnvifDevice:
         """The device at `url` with the login of the camera's address."""
         _, user, password = split_login(camera_url)
         return cls(url, user, password, **options)
@@ -143,7 +143,7 @@ class OnvifDevice:
         await self.measure_clock()
         try:
             named = await self._read_services()
-        except (OnvifFaultError, OnvifAnswerError):  # devices before ONVIF 2.0
+        except OnvifFaultError, OnvifAnswerError:  # devices before ONVIF 2.0
             named = {}
         self._named = named if len(named) > 1 else await self._read_capabilities()
         return self
@@ -164,7 +164,7 @@ class OnvifDevice:
             before_us = self._clock.wall_us()
             try:
                 response = await self._exchange(self._url, message, self._timeout_s, offset_s)
-            except (OnvifLoginError, OnvifFaultError, OnvifAnswerError):
+            except OnvifLoginError, OnvifFaultError, OnvifAnswerError:
                 continue
             self._device_clock.read(response, (before_us + self._clock.wall_us()) / 2e6)
             break
@@ -232,7 +232,7 @@ class OnvifDevice:
         arguments: Mapping[str, object],
         url: SplitResult,
         endpoint: ServiceEndpoint | None = None,
-    ) -> "SoapMessage":
+    ) -> SoapMessage:
         from kilocam.cameras.onvif import soap
 
         # The device service is first in every dialogue, and its WSDL file takes long to parse.
@@ -244,7 +244,7 @@ class OnvifDevice:
         return soap.build_request(service, operation, arguments, url.geturl(), references)
 
     async def _exchange(
-        self, url: SplitResult, message: "SoapMessage", timeout_s: float, offset_s: float | None
+        self, url: SplitResult, message: SoapMessage, timeout_s: float, offset_s: float | None
     ) -> Element:
         """`offset_s` gives the time of the login; with None, no login is sent."""
         try:
@@ -270,7 +270,7 @@ class OnvifDevice:
         return self._http_login.challenged(answer.challenges)
 
     async def _post(
-        self, url: SplitResult, message: "SoapMessage", offset_s: float | None
+        self, url: SplitResult, message: SoapMessage, offset_s: float | None
     ) -> HttpAnswer:
         kind = f'application/soap+xml; charset=utf-8; action="{message.action}"'
         headers = [("Content-Type", kind)]

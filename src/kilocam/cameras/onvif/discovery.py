@@ -29,7 +29,7 @@ _RECEIVE_BUFFER_BYTES = 4 << 20
 
 async def discover_devices(
     plan: DiscoveryPlan, *, port: int = PORT, wait_s: float = WAIT_S
-) -> list["DiscoveredDevice"]:
+) -> list[DiscoveredDevice]:
     """The devices that answer, by address. Each probe is sent twice, as UDP may lose it.
 
     Raises:

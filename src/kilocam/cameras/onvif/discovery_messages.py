@@ -56,7 +56,7 @@ def read_answer(data: bytes, sender: str, probe_ids: Container[str]) -> list[Dis
         return []
     try:
         envelope = parseProbeMatchMessage(minidom.parseString(text))  # noqa: S318 - see above
-    except (ExpatError, LookupError, AttributeError, ValueError):  # the library checks nothing
+    except ExpatError, LookupError, AttributeError, ValueError:  # the library checks nothing
         return []
     if envelope.getRelatesTo() not in probe_ids:
         return []

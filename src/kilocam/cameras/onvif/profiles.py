@@ -49,7 +49,7 @@ async def read_profiles(device: OnvifDevice) -> list[MediaProfile]:
         try:
             if (profiles := await _read(device, "media2")) or "media" not in device.features:
                 return profiles
-        except (OnvifFaultError, OnvifAnswerError):
+        except OnvifFaultError, OnvifAnswerError:
             if "media" not in device.features:
                 raise
     return await _read(device, "media")

@@ -135,7 +135,7 @@ def _parse(content: bytes, *, recover: bool) -> Any:
     )
     try:
         root = etree.fromstring(content, parser)
-    except (etree.XMLSyntaxError, ValueError):
+    except etree.XMLSyntaxError, ValueError:
         return None
     # lxml overlooks an undeclared prefix if a warning follows it.
     return root if recover or not parser.error_log else None

@@ -4,7 +4,6 @@ import asyncio
 import secrets
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
-from typing import TypeAlias
 
 from kilocam.cameras.ingest import CameraConnection, ConnectFailed
 from kilocam.cameras.onvif.errors import OnvifError, OnvifUnreachableError, OnvifUnsupportedError
@@ -18,7 +17,7 @@ from kilocam.media.rtsp.back_channel import (
     choose_back_channel,
 )
 
-SessionOpener: TypeAlias = Callable[[SessionRequest], Awaitable[CameraConnection]]
+type SessionOpener = Callable[[SessionRequest], Awaitable[CameraConnection]]
 """Starts an RTSP session at one address of a camera; raises `ConnectFailed`."""
 
 _REQUIREMENTS = (BACK_CHANNEL, "")

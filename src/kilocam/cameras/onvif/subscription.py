@@ -85,7 +85,7 @@ class PullPoint:
         wish = {"InitialTerminationTime": f"PT{LIFETIME_S}S"}
         try:
             response = await self._device.call_xml("events", "CreatePullPointSubscription", wish)
-        except (OnvifAnswerError, OnvifUnreachableError):  # it may exist all the same
+        except OnvifAnswerError, OnvifUnreachableError:  # it may exist all the same
             self._plan_renewal(None)
             raise
         reference = find_one(response, "SubscriptionReference")
@@ -125,7 +125,7 @@ class PullPoint:
         started_s = time.monotonic()
         try:
             response = await self._pull_patiently()
-        except (OnvifUnreachableError, OnvifAnswerError):
+        except OnvifUnreachableError, OnvifAnswerError:
             if self._has_answered or (response := await self._pull_at_configured_port()) is None:
                 raise
         self._has_answered = True
@@ -213,6 +213,6 @@ def _seconds_between(earlier: str, later: str) -> float:
     try:
         start, end = (datetime.fromisoformat(text) for text in (earlier, later))
         span = end.replace(tzinfo=end.tzinfo or UTC) - start.replace(tzinfo=start.tzinfo or UTC)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return 0
     return max(0, span.total_seconds())

@@ -322,7 +322,7 @@ class WindowPublisher:
     def _load(self) -> LogPosition:
         try:
             sequence = int(json.loads(self._file.read_text())["sequence"])
-        except (OSError, ValueError, KeyError, TypeError):
+        except OSError, ValueError, KeyError, TypeError:
             sequence = 0  # windows of the last hour are published again
         return LogPosition(recorder=self._recorder, sequence=sequence)
 

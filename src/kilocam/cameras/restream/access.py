@@ -6,7 +6,6 @@ from collections.abc import Awaitable, Callable, Coroutine, Hashable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Generic, TypeVar
 from urllib.parse import parse_qsl
 
 from kilocam.core import (
@@ -45,8 +44,6 @@ _GUESS_US = 10 * SECOND_US
 _DATABASE_S = 1.0
 """After this time the last known tokens and masks count."""
 _MAX_CACHED = 10_000
-_Key = TypeVar("_Key", bound=Hashable)
-_Value = TypeVar("_Value")
 _PATH = re.compile(r"/([^/]+)(/sub)?(?:/track[0-9]+)?")
 
 
@@ -88,14 +85,14 @@ class StreamGrant:
     caller: Caller = field(compare=False)
 
 
-class _SharedLookups(Generic[_Key, _Value]):
+class _SharedLookups[Key: Hashable, Value]:
     """One query at a time for each key. It goes on when its callers stop waiting."""
 
-    def __init__(self, look_up: Callable[[_Key], Coroutine[object, object, _Value]]) -> None:
+    def __init__(self, look_up: Callable[[Key], Coroutine[object, object, Value]]) -> None:
         self._look_up = look_up
-        self.tasks: dict[_Key, asyncio.Task[_Value]] = {}
+        self.tasks: dict[Key, asyncio.Task[Value]] = {}
 
-    async def get(self, key: _Key) -> _Value:
+    async def get(self, key: Key) -> Value:
         """Raises the query's error, or TimeoutError."""
         if (task := self.tasks.get(key)) is None:
             task = self.tasks[key] = asyncio.create_task(self._look_up(key))
@@ -104,7 +101,7 @@ class _SharedLookups(Generic[_Key, _Value]):
             raise TimeoutError
         return task.result()
 
-    def _forget(self, key: _Key) -> None:
+    def _forget(self, key: Key) -> None:
         if not (task := self.tasks.pop(key)).cancelled():
             task.exception()  # or asyncio would log an error that came too late
 
@@ -222,7 +219,7 @@ class RestreamAccess:
             return await self._masks.get(key)
         except FleetNotFound:  # the tenant has no rules
             return False
-        except (FleetUnavailable, TimeoutError):
+        except FleetUnavailable, TimeoutError:
             stored = await asyncio.to_thread(MaskAccess, _without_database, self._masks_file)
             return bool(self._masked.get(key) or await stored.masks(key))
 

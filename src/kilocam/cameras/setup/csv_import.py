@@ -8,7 +8,7 @@ import json
 from collections.abc import Awaitable, Callable, Container, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Annotated, Any, Literal, get_origin
+from typing import Annotated, Any, Literal, cast, get_origin
 
 from pydantic import BaseModel, Field
 
@@ -359,7 +359,7 @@ def _request(
     if request.detect_url:
         check_camera_url(id_, request.detect_url)
     _check_options(request, before or {})
-    return request
+    return cast("AddCamera | ChangeCamera", request)
 
 
 def _check_options(request: AddCamera | ChangeCamera, before: _Cells) -> None:

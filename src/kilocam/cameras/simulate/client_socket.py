@@ -35,7 +35,7 @@ class ClientSocket:
         """Number of these bytes that were RTSP responses, since `AckTracker` last reset it to 0."""
         self.broken = False
 
-    def send_block(self, data: "bytes | bytearray") -> bool:
+    def send_block(self, data: bytes | bytearray) -> bool:
         """Send a block or add it to the backlog; `False` if there is no room for it."""
         size = len(data)
         if self._backlog:
@@ -56,7 +56,7 @@ class ClientSocket:
             self.begin_backlog(data[sent:])
         return True
 
-    def begin_backlog(self, unsent: "bytes | bytearray") -> None:
+    def begin_backlog(self, unsent: bytes | bytearray) -> None:
         """Keep the end of a block that the kernel has not accepted; the backlog must be empty."""
         self.queued += len(unsent)
         self._backlog = bytearray(unsent)

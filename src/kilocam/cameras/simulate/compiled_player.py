@@ -49,7 +49,7 @@ def load_sender() -> CompiledModule:
 class PlainSender:
     """Sends the runs of all players; it is a member of the wheel while it has any."""
 
-    def __init__(self, runs: "PlainRuns", wheel: TimerWheel) -> None:
+    def __init__(self, runs: PlainRuns, wheel: TimerWheel) -> None:
         self.runs = runs
         self.wheel = wheel
         self._players: dict[int, CompiledPlayer] = {}
@@ -57,7 +57,7 @@ class PlainSender:
         self._is_member = False
 
     @classmethod
-    def create(cls, wheel: TimerWheel) -> "PlainSender | None":
+    def create(cls, wheel: TimerWheel) -> PlainSender | None:
         """A sender; `None` without the compiled module."""
         module = load_sender().module
         return None if module is None else cls(module.PlainRuns(), wheel)
@@ -69,7 +69,7 @@ class PlainSender:
             self._tables[key] = _make_tables(content.blocks_of_tracks(tracks))
         return self._tables[key]
 
-    def add(self, fd: int, player: "CompiledPlayer") -> None:
+    def add(self, fd: int, player: CompiledPlayer) -> None:
         """A player has begun a run."""
         self._players[fd] = player
         if not self._is_member:

@@ -72,7 +72,7 @@ class ConnectionServer(Protocol):
     def camera(self, path: str) -> SimulatorCamera | None:
         """The camera at a path; `None` if there is none."""
 
-    def closed(self, connection: "ClientConnection") -> None:
+    def closed(self, connection: ClientConnection) -> None:
         """The connection is closed."""
 
 

@@ -129,7 +129,7 @@ class ConnectionHistory:
     """Number of datagrams that later ones have overtaken."""
     jumps: list[tuple[int, int]] = field(default_factory=list)
     """(first block, microseconds added to the timestamps from there on)."""
-    checkpoints: "array[int]" = field(default_factory=lambda: array("q"))
+    checkpoints: array[int] = field(default_factory=lambda: array("q"))
     """Pairs (block, wall time) of blocks that were sent late."""
 
     def __post_init__(self) -> None:

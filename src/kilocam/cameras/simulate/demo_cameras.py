@@ -30,7 +30,7 @@ class DemoFootage:
     speech: tuple[Path, ...]
 
     @classmethod
-    def find(cls, cache: Path) -> "DemoFootage":
+    def find(cls, cache: Path) -> DemoFootage:
         """Find the footage in `cache`.
 
         Raises:
@@ -41,7 +41,7 @@ class DemoFootage:
             parts = json.loads((folder / "index.json").read_text())
             outdoor = [*parts["street"], *parts["cyclists"]]
             call = parts["call"][0]
-        except (OSError, ValueError, KeyError, IndexError):
+        except OSError, ValueError, KeyError, IndexError:
             raise ConfigError(
                 f"the demo's footage is not in {folder}; fetch it: kilocam setup"
             ) from None

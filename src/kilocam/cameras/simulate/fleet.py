@@ -3,7 +3,6 @@
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TypeAlias
 
 from kilocam.cameras.simulate.errors import SimulateError
 from kilocam.cameras.simulate.faults import Faults
@@ -19,7 +18,7 @@ from kilocam.media.codecs import (
     still_media,
 )
 
-FootageInput: TypeAlias = Path | PatternSpec | StillSpec | MediaFile
+type FootageInput = Path | PatternSpec | StillSpec | MediaFile
 _GOLDEN = 0.618_033_988_749_895
 """Multiples of this number, modulo 1, are evenly distributed for any count."""
 

@@ -134,7 +134,7 @@ class LayeredSocket:
             return data
         try:
             return self._decode(self._decrypt(data)) or None
-        except (ValueError, ssl.SSLError):
+        except ValueError, ssl.SSLError:
             return b""
 
     def _decrypt(self, data: bytes) -> bytes:

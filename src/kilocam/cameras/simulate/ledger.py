@@ -9,7 +9,7 @@ import json
 from array import array
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, Literal, Self, TypeAlias
+from typing import Any, Literal, Self
 
 from kilocam.cameras.simulate.connection_history import (
     CameraTimeline,
@@ -25,7 +25,7 @@ from kilocam.cameras.simulate.packet_loop import PacketLoop
 from kilocam.core.files import write_atomic
 
 _VERSION = 1
-SentUntil: TypeAlias = Literal["acknowledged", "written"]
+type SentUntil = Literal["acknowledged", "written"]
 
 
 class Ledger:
@@ -147,10 +147,11 @@ def _record(record: ConnectionHistory) -> dict[str, object]:
 
 
 def _parse_record(cameras: dict[int, CameraTimeline], line: dict[str, Any]) -> ConnectionHistory:
+    timeline = cameras[line.pop("camera")]
     return ConnectionHistory(
-        **line
-        | {
-            "timeline": cameras[line.pop("camera")],
+        **{
+            **line,
+            "timeline": timeline,
             "tracks": tuple(SentTrack(**track) for track in line["tracks"]),
             "written": SentPosition(*line["written"]),
             "acknowledged": SentPosition(*line["acknowledged"]),

@@ -31,7 +31,7 @@ class Effort(StrEnum):
         """0 for the lowest step."""
         return _RANKS[self]
 
-    def reaches(self, other: "Effort") -> bool:
+    def reaches(self, other: Effort) -> bool:
         """Whether this step is at least as high as another one."""
         return _RANKS[self] >= _RANKS[other]
 

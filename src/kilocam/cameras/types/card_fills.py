@@ -77,7 +77,7 @@ class CardReport:
     """The newest ones first."""
 
     @classmethod
-    def of(cls, ledger: CardLedger) -> "CardReport":
+    def of(cls, ledger: CardLedger) -> CardReport:
         """Summarise a ledger; later changes of it do not show."""
         newest = reversed(ledger.fills[-MAX_REPORTED_FILLS:])
         return cls(

@@ -10,18 +10,16 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TypeVar
 
 from kilocam.cli.bench.lost_packets import camera_id
 from kilocam.recording.log import Archive
 
 _STOP_S = 60.0
-_T = TypeVar("_T")
 
 
-def wait_until(
-    condition: Callable[[], _T | None], seconds: float, what: str, *, every_s: float = 0.05
-) -> _T:
+def wait_until[T](
+    condition: Callable[[], T | None], seconds: float, what: str, *, every_s: float = 0.05
+) -> T:
     """Poll until `condition` returns a true value."""
     deadline = time.monotonic() + seconds
     while not (found := condition()):
@@ -32,7 +30,7 @@ def wait_until(
 
 
 @contextmanager
-def process(argv: Sequence[str], **options: object) -> Iterator["subprocess.Popen[bytes]"]:
+def process(argv: Sequence[str], **options: object) -> Iterator[subprocess.Popen[bytes]]:
     """Run a child process, and stop it afterwards in any case."""
     with subprocess.Popen(argv, **options) as running:  # type: ignore[call-overload]  # passed on
         try:
@@ -41,7 +39,7 @@ def process(argv: Sequence[str], **options: object) -> Iterator["subprocess.Pope
             stop(running)
 
 
-def stop(running: "subprocess.Popen[bytes]", seconds: float = _STOP_S) -> int:
+def stop(running: subprocess.Popen[bytes], seconds: float = _STOP_S) -> int:
     """Terminate a process and wait; kill it after a timeout."""
     with suppress(ProcessLookupError):
         running.terminate()
@@ -57,7 +55,7 @@ def stop(running: "subprocess.Popen[bytes]", seconds: float = _STOP_S) -> int:
 class RecorderProcess:
     """A running `kilocam up --roles recorder`."""
 
-    process: "subprocess.Popen[bytes]"
+    process: subprocess.Popen[bytes]
     data: Path
 
     def child(self) -> dict[str, object]:

@@ -60,7 +60,9 @@ def list_models(*, cache: Path | None, as_json: bool) -> None:
         rows.append((each.name, each.state, *sizes, each.licence, each.purpose))
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     for *cells, purpose in rows:
-        click.echo("  ".join([*map("{:{}{}}".format, cells, "<<>><", widths), purpose]))
+        click.echo(
+            "  ".join([*map("{:{}{}}".format, cells, "<<>><", widths, strict=False), purpose])
+        )
     for each in statuses:
         if (entry := CATALOGUE.get(each.name)) and entry.copy and each.source != entry.source:
             click.echo(

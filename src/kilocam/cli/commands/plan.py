@@ -2,12 +2,11 @@
 
 import json
 from collections.abc import Callable
-from typing import TypeVar
+from typing import Any, override
 
 import click
-from typing_extensions import override
 
-from kilocam.cli.options import Command, default_option, json_option
+from kilocam.cli.options import default_option, json_option
 from kilocam.cli.planning import quantities
 from kilocam.cli.planning.quantities import Quantity
 from kilocam.cli.planning.report import plan_json, plan_text
@@ -15,26 +14,26 @@ from kilocam.cli.planning.sizing import Hardware, make_plan
 from kilocam.cli.planning.workload import Demand
 from kilocam.core import ConfigError
 
-_Value = TypeVar("_Value")
 
-
-class _ParsedType(click.ParamType[_Value]):
+class _ParsedType[Value](click.ParamType[Value]):
     name = "value"
 
-    def __init__(self, parse: Callable[[str], _Value]) -> None:
+    def __init__(self, parse: Callable[[str], Value]) -> None:
         self._parse = parse
 
     @override
     def convert(
         self, value: object, param: click.Parameter | None, ctx: click.Context | None
-    ) -> _Value:
+    ) -> Value:
         try:
             return self._parse(str(value))
         except ConfigError as error:
             self.fail(str(error), param, ctx)
 
 
-def _option(name: str, quantity: Quantity, default: str, text: str) -> Callable[[Command], Command]:
+def _option[Command: Callable[..., Any]](
+    name: str, quantity: Quantity, default: str, text: str
+) -> Callable[[Command], Command]:
     return default_option(name, _ParsedType(quantity.parse), default, text)
 
 

@@ -68,7 +68,7 @@ def _machine_table(groups: tuple[MachineGroup, ...]) -> list[str]:
         for group in groups
     ]
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
+    return ["  ".join(map(str.ljust, row, widths, strict=False)).rstrip() for row in rows]
 
 
 def _processes(group: MachineGroup) -> str:

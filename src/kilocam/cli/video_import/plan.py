@@ -69,7 +69,7 @@ class PlannedFile:
         wanted = _describe_origin(other)
         return next((each for each in self.candidates if _describe_origin(each) == wanted), None)
 
-    def beginning_at(self, start: StartCandidate) -> "PlannedFile":
+    def beginning_at(self, start: StartCandidate) -> PlannedFile:
         """The file with one of its candidates as the start."""
         return replace(self, start_us=start.start_us, origin=_describe_origin(start))
 

@@ -101,7 +101,7 @@ class ImportTransfer:
                 headers=headers,
             )
             return dict(call_patiently(order))
-        except (KilocamError, KeyboardInterrupt):
+        except KilocamError, KeyboardInterrupt:
             with suppress(ServerError):  # the rest expires
                 for each in sent:
                     self.client.call("DELETE", f"/v1/uploads/{each['upload']}", query=self._query)

@@ -42,7 +42,7 @@ class Broadcast:
             await asyncio.sleep(_WAIT_S)
 
 
-async def watch_subject(connection: BusConnection, subject: str) -> AsyncGenerator[None, None]:
+async def watch_subject(connection: BusConnection, subject: str) -> AsyncGenerator[None]:
     """Yield after each subscription, and once for all messages since the last time.
 
     This needs no consumer and decodes nothing, and a stream need not have stored the message yet.

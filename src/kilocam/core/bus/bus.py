@@ -5,7 +5,6 @@ import json
 import logging
 from collections.abc import AsyncGenerator, Callable, Iterable
 from contextlib import suppress
-from typing import TypeVar
 
 import nats.errors
 
@@ -50,7 +49,6 @@ _CHECK_SUBJECT = "gops.probe"
 _OLD_CHECK_SUBJECT = "gops.check"
 """The same of releases that know only one machine."""
 
-_T = TypeVar("_T")
 _log = logging.getLogger(__name__)
 
 
@@ -82,7 +80,7 @@ class Bus:
 
     # Life
 
-    async def __aenter__(self) -> "Bus":
+    async def __aenter__(self) -> Bus:
         self._running = asyncio.create_task(self._run(), name="bus")
         return self
 
@@ -151,7 +149,7 @@ class Bus:
             )
             config = json.loads(msg.data)["data"]["config"]
             found = "always" if config.get("sync_always") is True else "late"
-        except (nats.errors.Error, ValueError, KeyError, TypeError):
+        except nats.errors.Error, ValueError, KeyError, TypeError:
             found = "always" if self._connection.target.ours else "unknown"
         if found == self._sync:
             return
@@ -254,7 +252,7 @@ class Bus:
         are_stored = [not (ack.cancelled() or ack.exception()) for ack in acks]
         return [*are_stored, False].index(False)
 
-    def watch(self, subject: str) -> AsyncGenerator[None, None]:
+    def watch(self, subject: str) -> AsyncGenerator[None]:
         """Yield whenever messages were sent to a subject, or may have been missed; without end."""
         return watch_subject(self._connection, subject)
 
@@ -265,7 +263,7 @@ class Bus:
         *,
         after: StreamPosition | None = None,
         new_only: bool = False,
-    ) -> AsyncGenerator[DeliveredMessage, None]:
+    ) -> AsyncGenerator[DeliveredMessage]:
         """Read values of a subject in order, without end, across reconnections."""
         first = StartFrom.NEW if new_only else StartFrom.OLDEST
         reader = OrderedConsumer(self._connection, stream, subject, after=after, first=first)
@@ -273,7 +271,7 @@ class Bus:
 
     def read_partition(
         self, partition: int, *, after: StreamPosition | None = None
-    ) -> AsyncGenerator[DeliveredMessage, None]:
+    ) -> AsyncGenerator[DeliveredMessage]:
         """Read the window references of one partition in order."""
         return self.read(WINDOWS_STREAM, f"gops.{partition}.>", after=after)
 
@@ -308,7 +306,7 @@ class Bus:
 
     # Values and leases
 
-    def key_value(self, name: str, kind: type[_T], *, max_age_s: float = 0.0) -> KeyValueStore[_T]:
+    def key_value[T](self, name: str, kind: type[T], *, max_age_s: float = 0.0) -> KeyValueStore[T]:
         """A key-value bucket; call this before entering, so that it is created on connecting.
 
         With `max_age_s`, which must be two minutes or more, older values are deleted.

@@ -56,7 +56,7 @@ class BusTarget:
 
 
 def _raise_if_cancelled() -> None:
-    """The client uses `asyncio.wait_for`, which can lose a cancellation in Python 3.11."""
+    """The client can lose a cancellation while it flushes."""
     if (task := asyncio.current_task()) is not None and task.cancelling():
         raise asyncio.CancelledError
 
@@ -251,8 +251,7 @@ async def abort_connection(client: Client) -> None:
 def map_nats_errors(server: str) -> Iterator[None]:
     """Convert errors of the client library and restore lost cancellations.
 
-    `wait_for` (Python 3.11) and flushing (nats-py 2.16) can swallow a cancellation. The task's
-    state still shows it.
+    Flushing (nats-py 2.16) can swallow a cancellation. The task's state still shows it.
     """
     try:
         yield

@@ -4,7 +4,6 @@ import logging
 from collections.abc import AsyncGenerator
 from contextlib import aclosing
 from dataclasses import dataclass, field
-from typing import Generic, TypeVar
 
 from nats.aio.msg import Msg
 from nats.js.api import RawStreamMsg
@@ -19,24 +18,23 @@ from kilocam.core.bus.publisher import EXPECTED_REVISION_HEADER, Publisher
 
 _OPERATION = "KV-Operation"
 
-_T = TypeVar("_T")
 _log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
-class KeyValueEntry(Generic[_T]):
+class KeyValueEntry[T]:
     """A key's value and its revision."""
 
-    value: _T
+    value: T
     revision: int
 
 
 @dataclass(frozen=True, slots=True)
-class KeyValueChange(Generic[_T]):
+class KeyValueChange[T]:
     """A key has a new value, or was deleted (None)."""
 
     key: str
-    value: _T | None
+    value: T | None
     revision: int
     at_us: int = field(default=0, compare=False)
     """When it was stored, by the clock of the server."""
@@ -50,11 +48,11 @@ class KeyValueSynced:
     """The bucket was created again, so earlier values are invalid."""
 
 
-class KeyValueStore(Generic[_T]):
+class KeyValueStore[T]:
     """A bucket with values of one type. Keys are parts of `A-Z a-z 0-9 - _ = /` joined by dots."""
 
     def __init__(
-        self, connection: BusConnection, publisher: Publisher, name: str, kind: type[_T]
+        self, connection: BusConnection, publisher: Publisher, name: str, kind: type[T]
     ) -> None:
         self._connection = connection
         self._publisher = publisher
@@ -62,7 +60,7 @@ class KeyValueStore(Generic[_T]):
         self._prefix = f"$KV.{name}."
         self._kind = kind
 
-    async def get(self, key: str) -> KeyValueEntry[_T] | None:
+    async def get(self, key: str) -> KeyValueEntry[T] | None:
         """The current value, or None.
 
         Raises:
@@ -83,11 +81,11 @@ class KeyValueStore(Generic[_T]):
             except NotFoundError:
                 return None
 
-    async def put(self, key: str, value: _T) -> int:
+    async def put(self, key: str, value: T) -> int:
         """Set a value unconditionally; returns the revision."""
         return await self._publisher.publish(self._prefix + key, {}, to_json(self._kind, value))
 
-    async def create(self, key: str, value: _T) -> int:
+    async def create(self, key: str, value: T) -> int:
         """Set a value if the key has none; otherwise raise `RevisionConflict`."""
         try:
             return await self.update(key, value, 0)
@@ -97,7 +95,7 @@ class KeyValueStore(Generic[_T]):
                 raise
             return await self.update(key, value, raw.seq or 0)
 
-    async def update(self, key: str, value: _T, revision: int) -> int:
+    async def update(self, key: str, value: T, revision: int) -> int:
         """Set a value if the key still has this revision; otherwise raise `RevisionConflict`."""
         return await self._publisher.publish(
             self._prefix + key,
@@ -112,9 +110,7 @@ class KeyValueStore(Generic[_T]):
             headers[EXPECTED_REVISION_HEADER] = str(revision)
         await self._publisher.publish(self._prefix + key, headers, b"")
 
-    async def watch(
-        self, keys: str = ">"
-    ) -> AsyncGenerator[KeyValueChange[_T] | KeyValueSynced, None]:
+    async def watch(self, keys: str = ">") -> AsyncGenerator[KeyValueChange[T] | KeyValueSynced]:
         """Yield all values, `KeyValueSynced`, then each change.
 
         Starts again after a reconnection.
@@ -139,7 +135,7 @@ class KeyValueStore(Generic[_T]):
                     synced = True
                     yield KeyValueSynced(anew)
 
-    def _change(self, msg: Msg, raw: RawMessage) -> KeyValueChange[_T] | None:
+    def _change(self, msg: Msg, raw: RawMessage) -> KeyValueChange[T] | None:
         key, revision = msg.subject.removeprefix(self._prefix), raw.position.sequence
         if (msg.headers or {}).get(_OPERATION):
             return KeyValueChange(key, None, revision)

@@ -144,7 +144,7 @@ class LeaseSet:
             with suppress(*_NOT_CONNECTED):
                 await self._table.assign(held.entry, NOBODY)
 
-    async def __aenter__(self) -> "LeaseSet":
+    async def __aenter__(self) -> LeaseSet:
         self._tasks = asyncio.create_task(self._run())
         return self
 

@@ -19,7 +19,6 @@ from kilocam.core.bus.errors import UnencodableMessage, UnreadableMessage
 SCHEMA_HEADER = "Kilocam-Schema"
 
 _Convert = Callable[[object], object]
-_T = typing.TypeVar("_T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +86,7 @@ def to_json(kind: type, value: object) -> bytes:
         raise UnencodableMessage(f"{kind.__name__} cannot be sent: {error}") from None
 
 
-def from_json(kind: type[_T], body: bytes) -> _T:
+def from_json[T](kind: type[T], body: bytes) -> T:
     """Decode a value of type `kind` from JSON."""
     try:
         plain = _DECODER.decode(body.decode())
@@ -207,7 +206,7 @@ def _reader(kind: object) -> _Convert:
 def _read_bytes(value: object) -> object:
     try:
         return base64.b64decode(typing.cast("str", value), validate=True)
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         raise _refuse(bytes, value) from None
 
 
@@ -256,7 +255,7 @@ def _dataclass_reader(kind: type) -> _Convert:
         given = _object(kind, value)
         try:
             return kind(**{name: readers[name](item) for name, item in given.items()})
-        except (KeyError, ValueError, TypeError, ArithmeticError, UnreadableMessage):
+        except KeyError, ValueError, TypeError, ArithmeticError, UnreadableMessage:
             return read_slowly(given)  # nearly all values are valid, so only now find the field
 
     def read_slowly(given: dict[str, object]) -> object:

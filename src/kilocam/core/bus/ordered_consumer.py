@@ -79,11 +79,11 @@ class OrderedConsumer:
         self._after = after
         self._first = first
 
-    def messages(self) -> AsyncGenerator[RawMessage, None]:
+    def messages(self) -> AsyncGenerator[RawMessage]:
         """Yield messages without end; one with `msg` None if nothing waits on a new connection."""
         return read_sessions(self._connection, self._subject, self._one_session)
 
-    async def _one_session(self, session: BusSession) -> AsyncGenerator[RawMessage, None]:
+    async def _one_session(self, session: BusSession) -> AsyncGenerator[RawMessage]:
         target = self._connection.target
         config, start = await self._consumer(session)
         with map_nats_errors(target.redacted_url):
@@ -178,7 +178,7 @@ async def read_backlog(
 
 async def read_values(
     reader: OrderedConsumer, codec: MessageCodec, dead: DeadLetterQueue, stream: str
-) -> AsyncGenerator[DeliveredMessage, None]:
+) -> AsyncGenerator[DeliveredMessage]:
     """Yield decoded values; unreadable messages become dead letters."""
     async with aclosing(reader.messages()) as messages:
         async for raw in messages:

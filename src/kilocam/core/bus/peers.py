@@ -140,7 +140,7 @@ class PeerGroup:
             async with asyncio.timeout(_ANSWER_S):
                 with map_nats_errors(self._connection.target.redacted_url):
                     await client.publish(subject, body, reply=reply, headers=headers)
-        except (BusError, TimeoutError):
+        except BusError, TimeoutError:
             return False
         return True
 

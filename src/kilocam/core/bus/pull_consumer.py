@@ -6,7 +6,6 @@ import logging
 from collections.abc import AsyncGenerator, Callable
 from contextlib import aclosing, suppress
 from datetime import datetime
-from typing import TypeVar
 
 import nats.errors
 from nats.aio.msg import Msg
@@ -26,13 +25,12 @@ _PROMPT_S = 10.0
 _NS = 1_000_000_000
 RETRY_S = 0.5
 
-_T = TypeVar("_T")
 _log = logging.getLogger(__name__)
 
 
-async def read_sessions(
-    connection: BusConnection, subject: str, read: Callable[[BusSession], AsyncGenerator[_T, None]]
-) -> AsyncGenerator[_T, None]:
+async def read_sessions[T](
+    connection: BusConnection, subject: str, read: Callable[[BusSession], AsyncGenerator[T]]
+) -> AsyncGenerator[T]:
     """Yield the items that `read` yields over one connection after the other, without end."""
     retry = RetryDelay(_log, f"reading {subject}", first_s=RETRY_S, longest_s=RETRY_S)
     while True:
@@ -51,7 +49,7 @@ async def read_sessions(
 
 async def pull_messages(
     session: BusSession, target: BusTarget, stream: str, consumer: str
-) -> AsyncGenerator[Msg, None]:
+) -> AsyncGenerator[Msg]:
     """Yield the messages of a new consumer until the connection ends.
 
     The embedded server loses a consumer only with the connection, with notice, or after a pause of

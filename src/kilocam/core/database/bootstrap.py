@@ -94,7 +94,7 @@ async def has_other_keys(url: str, secrets: DatabaseSecrets) -> bool:
         return False
 
 
-async def _check_sessions(url: str, first: "asyncpg.Connection[Any]") -> None:
+async def _check_sessions(url: str, first: asyncpg.Connection[Any]) -> None:
     """Refuse a pooler in transaction mode, which would mix up locks and settings.
 
     Such a pooler gives two idle connections the same session.
@@ -112,7 +112,7 @@ async def _check_sessions(url: str, first: "asyncpg.Connection[Any]") -> None:
     )
 
 
-async def _check_schema(where: str, connection: "asyncpg.Connection[Any]") -> None:
+async def _check_schema(where: str, connection: asyncpg.Connection[Any]) -> None:
     """Refuse what a restore has left incomplete."""
     schema = await connection.fetchrow(_SQL["main_schema"], MAIN_SCHEMA, OWNER)
     if schema is None:
@@ -130,7 +130,7 @@ async def _check_schema(where: str, connection: "asyncpg.Connection[Any]") -> No
         )
 
 
-async def _find_remedy(connection: "asyncpg.Connection[Any]") -> str:
+async def _find_remedy(connection: asyncpg.Connection[Any]) -> str:
     """What the login lacks."""
     [(login, creates_roles, owns_database)] = await connection.fetch(_SQL["own_rights"])
     if not (creates_roles and owns_database):
@@ -144,7 +144,7 @@ async def _find_remedy(connection: "asyncpg.Connection[Any]") -> str:
     )
 
 
-async def _check_replication(url: str, connection: "asyncpg.Connection[Any]") -> None:
+async def _check_replication(url: str, connection: asyncpg.Connection[Any]) -> None:
     if len(host_urls(url)) > 1 and not await connection.fetchval("show synchronous_standby_names"):
         _log.warning(
             "database %s has no synchronous standby, so a failover can lose the newest events: "
@@ -153,7 +153,7 @@ async def _check_replication(url: str, connection: "asyncpg.Connection[Any]") ->
         )
 
 
-async def connect_or_create(url: str) -> "asyncpg.Connection[Any]":
+async def connect_or_create(url: str) -> asyncpg.Connection[Any]:
     """Connect with the login in `url`, and create its database if that is missing."""
     with map_driver_errors(redact_url(url)):
         with suppress(pg.InvalidCatalogNameError):
@@ -170,7 +170,7 @@ async def connect_or_create(url: str) -> "asyncpg.Connection[Any]":
         return await _connect(url)
 
 
-async def _connect(url: str) -> "asyncpg.Connection[Any]":
+async def _connect(url: str) -> asyncpg.Connection[Any]:
     async with asyncio.timeout(_LIMITS.connect_s):
         return await connect_to_primary(
             url,
@@ -179,7 +179,7 @@ async def _connect(url: str) -> "asyncpg.Connection[Any]":
         )
 
 
-async def _make_roles(connection: "asyncpg.Connection[Any]", secrets: DatabaseSecrets) -> None:
+async def _make_roles(connection: asyncpg.Connection[Any], secrets: DatabaseSecrets) -> None:
     for role in (OWNER, MIGRATE, APP):
         if not await connection.fetchval("select true from pg_roles where rolname = $1", role):
             await connection.execute(f"create role {role} noinherit")
@@ -215,7 +215,7 @@ async def _make_roles(connection: "asyncpg.Connection[Any]", secrets: DatabaseSe
         )
 
 
-async def _make_schema(connection: "asyncpg.Connection[Any]", database: str) -> None:
+async def _make_schema(connection: asyncpg.Connection[Any], database: str) -> None:
     administrator = await connection.fetchval("select current_user")
     superuser = await connection.fetchval(
         "select rolsuper from pg_roles where rolname = $1", administrator
@@ -236,7 +236,7 @@ async def _make_schema(connection: "asyncpg.Connection[Any]", database: str) -> 
         await connection.execute(statement)
 
 
-async def _make_extensions(connection: "asyncpg.Connection[Any]") -> None:
+async def _make_extensions(connection: asyncpg.Connection[Any]) -> None:
     for extension in _EXTENSIONS:
         try:
             await connection.execute(f"create extension if not exists {extension} schema public")
@@ -253,7 +253,7 @@ async def _make_extensions(connection: "asyncpg.Connection[Any]") -> None:
         await connection.execute("alter function ts_match_vq(tsvector, tsquery) leakproof")
 
 
-async def _find_extensions(connection: "asyncpg.Connection[Any]") -> None:
+async def _find_extensions(connection: asyncpg.Connection[Any]) -> None:
     """Make extensions in other schemas usable for our roles."""
     rows = await connection.fetch(
         "select extname, nspname from pg_extension join pg_namespace n on n.oid = extnamespace"

@@ -91,7 +91,7 @@ def read_dump(folder: Path) -> DumpContents:
             path = rows_file(folder, table.schema_name, table.name)
             if table.row_count and file_checksum(path) != table.sha256:
                 raise DatabaseError(f"{path} is damaged: copy it again, or use another backup")
-    except (OSError, ValidationError):
+    except OSError, ValidationError:
         raise DatabaseError(
             f"{path} is missing or cannot be read: copy it again, or use another backup"
         ) from None

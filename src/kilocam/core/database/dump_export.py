@@ -86,9 +86,7 @@ async def export_dump(
     return contents
 
 
-async def _begin_snapshot(
-    connection: "asyncpg.Connection[Any]", where: str
-) -> list[asyncpg.Record]:
+async def _begin_snapshot(connection: asyncpg.Connection[Any], where: str) -> list[asyncpg.Record]:
     """Lock all tables, and only then take the snapshot.
 
     A table that is rewritten after a snapshot looks empty in it (Postgres manual, "Caveats" of
@@ -115,7 +113,7 @@ async def _begin_snapshot(
 
 
 async def _check_complete(
-    connection: "asyncpg.Connection[Any]", where: str, tables: list[asyncpg.Record]
+    connection: asyncpg.Connection[Any], where: str, tables: list[asyncpg.Record]
 ) -> None:
     schemas = await connection.fetch(_SQL["schemas"], UNFINISHED_IMPORT)
     if any(row["is_unfinished"] for row in schemas):
@@ -129,7 +127,7 @@ async def _check_complete(
 
 
 async def _write_tables(
-    connection: "asyncpg.Connection[Any]", tables: list[asyncpg.Record], folder: Path
+    connection: asyncpg.Connection[Any], tables: list[asyncpg.Record], folder: Path
 ) -> DumpContents:
     dumped = []
     await connection.execute("savepoint locked")
@@ -155,7 +153,7 @@ async def _write_tables(
 
 
 async def _write_table(
-    connection: "asyncpg.Connection[Any]", table: asyncpg.Record, folder: Path
+    connection: asyncpg.Connection[Any], table: asyncpg.Record, folder: Path
 ) -> DumpedTable:
     schema, name, columns = table["schema"], table["name"], table["columns"]
     path = rows_file(folder, schema, name)

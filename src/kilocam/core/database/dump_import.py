@@ -54,7 +54,7 @@ async def inspect_target(url: str) -> ImportTarget:
         schemas = await connection.fetch(_SQL["schemas"], UNFINISHED_IMPORT)
         try:
             key_ids = tuple(row["id"] for row in await connection.fetch(_SQL["key_ids"]))
-        except (pg.UndefinedTableError, pg.InsufficientPrivilegeError):
+        except pg.UndefinedTableError, pg.InsufficientPrivilegeError:
             key_ids = ()
         return ImportTarget(
             has_data=any(row["has_tables"] for row in schemas)
@@ -138,7 +138,7 @@ async def import_dump(
 
 
 @asynccontextmanager
-async def _administrator(url: str) -> AsyncIterator["asyncpg.Connection[Any]"]:
+async def _administrator(url: str) -> AsyncIterator[asyncpg.Connection[Any]]:
     connection = await connect_or_create(url)
     with using_connection(connection, url):
         yield connection
@@ -157,7 +157,7 @@ async def _discard_unfinished(url: str) -> None:
 
 
 async def _load_table(
-    connection: "asyncpg.Connection[Any]", table: DumpedTable, folder: Path
+    connection: asyncpg.Connection[Any], table: DumpedTable, folder: Path
 ) -> None:
     if table.parent:
         parent, day = f'"{table.schema_name}"."{table.parent}"', date.fromisoformat(table.name[-8:])
@@ -186,7 +186,7 @@ async def _load_table(
     await connection.execute(f"analyze {table}")
 
 
-async def _continue_numbers(connection: "asyncpg.Connection[Any]", contents: DumpContents) -> None:
+async def _continue_numbers(connection: asyncpg.Connection[Any], contents: DumpContents) -> None:
     """Readers keep cursors, so new rows and changes must get higher numbers than the old ones."""
     for name, value in contents.sequences.items():
         await connection.execute(_SQL["set_sequence"], name, value)

@@ -121,13 +121,13 @@ async def migrate(url: str, location: SchemaLocation, migrations: Sequence[Migra
 
 
 async def _apply(
-    connection: "asyncpg.Connection[Any]", location: SchemaLocation, migration: Migration
+    connection: asyncpg.Connection[Any], location: SchemaLocation, migration: Migration
 ) -> bool:
     try:
         with map_driver_errors(f"shard {location.shard!r}"):
             async with connection.transaction():
                 return await _apply_locked(connection, migration)
-    except (MigrationError, DatabaseUnavailable, StatementTimeout):
+    except MigrationError, DatabaseUnavailable, StatementTimeout:
         raise
     except DatabaseError as error:
         raise MigrationError(
@@ -135,7 +135,7 @@ async def _apply(
         ) from error
 
 
-async def _apply_locked(connection: "asyncpg.Connection[Any]", migration: Migration) -> bool:
+async def _apply_locked(connection: asyncpg.Connection[Any], migration: Migration) -> bool:
     await connection.execute("select pg_advisory_xact_lock($1)", _LOCK)
     known = await connection.fetchval(
         f"select checksum from {MAIN_SCHEMA}.migration"  # noqa: S608 - a constant

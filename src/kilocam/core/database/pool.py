@@ -128,7 +128,7 @@ class Pool:
                 await asyncio.sleep(0.5)
 
     @asynccontextmanager
-    async def _connection(self) -> AsyncIterator["asyncpg.Connection[Any]"]:
+    async def _connection(self) -> AsyncIterator[asyncpg.Connection[Any]]:
         if self._problem:
             raise DatabaseUnavailable(self._problem)
         grows_at_s = asyncio.get_running_loop().time() + self._limits.grow_after_s
@@ -171,7 +171,7 @@ class Pool:
                 self._returned.set_result(None)
                 self._returned = None
 
-    async def _acquire(self) -> tuple["asyncpg.Pool[asyncpg.Record]", Any]:
+    async def _acquire(self) -> tuple[asyncpg.Pool[asyncpg.Record], Any]:
         if self._problem or not self._breaker.allow_call():
             raise DatabaseUnavailable(
                 f"database {self.where} did not answer a moment ago; "
@@ -186,7 +186,7 @@ class Pool:
             self._record_failure(error)
             raise
 
-    async def _give_back(self, pool: "asyncpg.Pool[asyncpg.Record]", connection: Any) -> None:
+    async def _give_back(self, pool: asyncpg.Pool[asyncpg.Record], connection: Any) -> None:
         # `Any`: the driver's proxy type is private to it.
         try:
             await pool.release(connection, timeout=self._limits.begin_s)
@@ -195,7 +195,7 @@ class Pool:
 
     async def _begin(
         self,
-        connection: "asyncpg.Connection[Any]",
+        connection: asyncpg.Connection[Any],
         context: Mapping[str, str],
         first: str,
         args: tuple[object, ...],
@@ -212,7 +212,7 @@ class Pool:
         self._breaker.record_success()
         return value
 
-    async def _commit(self, connection: "asyncpg.Connection[Any]") -> None:
+    async def _commit(self, connection: asyncpg.Connection[Any]) -> None:
         try:
             with map_driver_errors(self.where):
                 status = await connection.execute("commit", timeout=self._limits.statement_s)
@@ -225,7 +225,7 @@ class Pool:
                 "so nothing was stored"
             )
 
-    async def _undo(self, connection: "asyncpg.Connection[Any]", error: BaseException) -> None:
+    async def _undo(self, connection: asyncpg.Connection[Any], error: BaseException) -> None:
         if isinstance(error, DatabaseUnavailable) and not error.is_counted:
             self._record_failure(error)
             _cut(connection)
@@ -243,11 +243,11 @@ class Pool:
             _cut(connection)
             raise
 
-    async def _prepare(self, connection: "asyncpg.Connection[Any]") -> None:
+    async def _prepare(self, connection: asyncpg.Connection[Any]) -> None:
         await prepare_connection(connection, limits=self._limits)
         self._connections.add(connection)
 
-    async def _opened(self) -> "asyncpg.Pool[asyncpg.Record]":
+    async def _opened(self) -> asyncpg.Pool[asyncpg.Record]:
         async with self._opening:
             if self._is_closed:
                 raise asyncpg.InterfaceError("pool is closed")
@@ -267,7 +267,7 @@ class Pool:
             return self._pool
 
 
-def _cut(connection: "asyncpg.Connection[Any]") -> None:
+def _cut(connection: asyncpg.Connection[Any]) -> None:
     with suppress(asyncpg.InterfaceError):  # the driver has released it already
         connection.terminate()
 
@@ -277,14 +277,14 @@ def _startup(application: str) -> dict[str, str]:
     return {"application_name": application, "timezone": "UTC"}
 
 
-async def _leave(_connection: "asyncpg.Connection[Any]") -> None:
+async def _leave(_connection: asyncpg.Connection[Any]) -> None:
     """Skip the driver's reset, which costs a round trip.
 
     All settings are local to a transaction.
     """
 
 
-async def prepare_connection(connection: "asyncpg.Connection[Any]", *, limits: PoolLimits) -> None:
+async def prepare_connection(connection: asyncpg.Connection[Any], *, limits: PoolLimits) -> None:
     """Set session limits; convert times to microseconds since 1970 UTC, and JSON to values."""
     await connection.execute(
         f"set statement_timeout = {int(limits.statement_s * 1000)};"
@@ -309,7 +309,7 @@ async def prepare_connection(connection: "asyncpg.Connection[Any]", *, limits: P
         )
 
 
-async def connect(url: str, application: str, limits: PoolLimits) -> "asyncpg.Connection[Any]":
+async def connect(url: str, application: str, limits: PoolLimits) -> asyncpg.Connection[Any]:
     """Open one connection outside any pool, for work that needs its own session.
 
     Raises:
@@ -326,7 +326,7 @@ async def connect(url: str, application: str, limits: PoolLimits) -> "asyncpg.Co
 
 
 @contextmanager
-def using_connection(connection: "asyncpg.Connection[Any]", url: str) -> Iterator[None]:
+def using_connection(connection: asyncpg.Connection[Any], url: str) -> Iterator[None]:
     """Raise Kilocam's errors for those of the driver, and end the connection after the block."""
     try:
         with map_driver_errors(redact_url(url)):

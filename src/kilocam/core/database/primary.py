@@ -25,7 +25,7 @@ def host_urls(url: str) -> list[str]:
     return [parts._replace(netloc=login + at + host).geturl() for host in hosts.split(",")]
 
 
-async def connect_to_primary(url: str, **options: Any) -> "asyncpg.Connection[Any]":
+async def connect_to_primary(url: str, **options: Any) -> asyncpg.Connection[Any]:
     """Open a connection; `options` and errors are the driver's. The caller sets the time limit."""
     urls = host_urls(url)
     if len(urls) == 1:
@@ -44,7 +44,7 @@ async def connect_to_primary(url: str, **options: Any) -> "asyncpg.Connection[An
                 attempt.cancel()
 
 
-async def _connect(url: str, options: dict[str, Any]) -> "asyncpg.Connection[Any]":
+async def _connect(url: str, options: dict[str, Any]) -> asyncpg.Connection[Any]:
     connection: asyncpg.Connection[Any] = await asyncpg.connect(url, **options)
     return connection
 

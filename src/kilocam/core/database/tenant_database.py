@@ -6,7 +6,7 @@ import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from contextlib import asynccontextmanager, suppress
 from functools import wraps
-from typing import Any, ParamSpec, Self, TypeVar
+from typing import Any, Self
 
 from blake3 import blake3
 
@@ -49,8 +49,6 @@ _MAX_CACHED = 10_000
 _BLOCK = 64
 _VALID_S = 900
 """A proof is checked when a transaction begins; 15 minutes allow for clock differences."""
-_P = ParamSpec("_P")
-_T = TypeVar("_T")
 
 
 class TenantProofSigner:
@@ -330,7 +328,7 @@ class TenantDatabase(DatabaseLogin):
                 pool.transaction({}, *self._first_statement(tenant, shard)) as transaction,
             ):
                 yield transaction
-        except (DatabaseBusy, TenantUnavailable):
+        except DatabaseBusy, TenantUnavailable:
             raise
         except DatabaseUnavailable as error:
             if len(self.shard_names) == 1 or (tenant, shard) == (SYSTEM, HOME):
@@ -345,11 +343,13 @@ class TenantDatabase(DatabaseLogin):
         return _SQL["prove_tenant"], SEARCH_PATH, tenant, proof
 
 
-def repeat_on_primary(read: Callable[_P, Awaitable[_T]]) -> Callable[_P, Coroutine[Any, Any, _T]]:
+def repeat_on_primary[**P, T](
+    read: Callable[P, Awaitable[T]],
+) -> Callable[P, Coroutine[Any, Any, T]]:
     """Decorates each function that uses `for_reading`: it runs again if the replica fails."""
 
     @wraps(read)
-    async def run(*args: _P.args, **kwargs: _P.kwargs) -> _T:
+    async def run(*args: P.args, **kwargs: P.kwargs) -> T:
         try:
             return await read(*args, **kwargs)
         except ReplicaFailed:

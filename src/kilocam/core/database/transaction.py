@@ -74,7 +74,7 @@ class Transaction:
     rows with one statement: `insert … select … from unnest($1::text[], …)`.
     """
 
-    def __init__(self, connection: "Connection[Any]", where: str, timeout_s: float) -> None:
+    def __init__(self, connection: Connection[Any], where: str, timeout_s: float) -> None:
         self._connection = connection
         self._where = where
         self._timeout_s = timeout_s

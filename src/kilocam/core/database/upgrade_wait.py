@@ -74,7 +74,7 @@ class UpgradeWait:
         try:
             async with pool.transaction({"search_path": "pg_catalog"}) as transaction:
                 rows = await transaction.fetch(_SQL["applied_migrations"])
-        except (DatabaseUnavailable, StatementTimeout):
+        except DatabaseUnavailable, StatementTimeout:
             raise
         except DatabaseError:  # it lacks even the function
             rows = []

@@ -33,7 +33,7 @@ class QuestionWord:
     typed: str = ""
     base: str = ""
     """The infinitive of a verb; the meaning of a camera's name."""
-    parts: tuple["QuestionWord", ...] = ()
+    parts: tuple[QuestionWord, ...] = ()
 
     def find(self, kind: str) -> list[str]:
         """Return what was typed for the words of a kind in it."""
@@ -196,5 +196,5 @@ def _call(name: str, words: Words) -> QuestionWord:
     merged = _merge(words, name)
     try:
         return _FUNCTIONS[name](merged) if name in _FUNCTIONS else merged
-    except (ValueError, IndexError):  # these words are no time or date after all
+    except ValueError, IndexError:  # these words are no time or date after all
         return replace(merged, kind=UNREAD)

@@ -59,7 +59,7 @@ def parse_completion(body: bytes) -> Completion | None:
         message, finish = choice.get("message") or {}, choice.get("finish_reason")
         usage = response.get("usage") or {}
         counts = [usage.get(f"{each}_tokens") for each in ("prompt", "completion", "total")]
-    except (ValueError, RecursionError, LookupError, TypeError, AttributeError):
+    except ValueError, RecursionError, LookupError, TypeError, AttributeError:
         return None
     if not isinstance(message, dict):
         return None

@@ -141,7 +141,7 @@ def refusal_reason(body: bytes, secret: str) -> str:
     """Return the endpoint's own reason on one line, without the key; empty if there is none."""
     try:
         reason = json.loads(body)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return ""
     while reason and isinstance(reason, dict | list):
         if isinstance(reason, list):  # Gemini: [{"error": …}]

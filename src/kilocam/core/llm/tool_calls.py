@@ -87,7 +87,7 @@ def _objects_in_text(text: str) -> Iterator[Mapping[str, object]]:
             return
         try:
             value, end = json.JSONDecoder(strict=False).raw_decode(text, start)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             end = start + 1
         else:
             yield from _entries(value) or [value]

@@ -26,7 +26,7 @@ def parse_yes_no(text: str, logprobs: Any) -> float | None:  # Any: JSON of the 
         for each in first["top_logprobs"] if _first_word(first["token"]) == word else ():
             if (other := _first_word(each["token"])) in shares and each["logprob"] <= 0:
                 shares[other] += math.exp(each["logprob"])
-    except (LookupError, TypeError, AttributeError, OverflowError):
+    except LookupError, TypeError, AttributeError, OverflowError:
         shares[word] = 0.0
     return shares["yes"] / sum(shares.values()) if shares[word] else float(word == "yes")
 

@@ -4,10 +4,6 @@ import atexit
 import ctypes
 import signal
 from collections.abc import Callable
-from typing import TypeVar
-
-_Task = TypeVar("_Task")
-_Outcome = TypeVar("_Outcome")
 
 _M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD = -1, -3
 _KEPT_BYTES, _MAX_HEAP_BLOCK_BYTES = 64 << 20, 16 << 20
@@ -32,14 +28,14 @@ def return_freed_memory() -> None:
         malloc_trim(0)
 
 
-def returning_memory(
-    do: Callable[[_Task], _Outcome], after_s: float
-) -> Callable[[_Task], _Outcome]:
+def returning_memory[Task, Outcome](
+    do: Callable[[Task], Outcome], after_s: float
+) -> Callable[[Task], Outcome]:
     """Give the buffers of a task back unless the next one begins soon; for the main thread."""
     signal.signal(signal.SIGALRM, lambda *_: return_freed_memory())
     atexit.register(signal.alarm, 0)  # without its handler, the signal would kill the process
 
-    def do_task(task: _Task) -> _Outcome:
+    def do_task(task: Task) -> Outcome:
         signal.setitimer(signal.ITIMER_REAL, 0)
         try:
             return do(task)

@@ -65,7 +65,7 @@ class CoreShares:
         most: float = max(self.ocr + self.plates, *asdict(self).values())
         return math.ceil(most)
 
-    def divide(self, analysts: int) -> "CoreShares":
+    def divide(self, analysts: int) -> CoreShares:
         """The part of one among so many analysts; at most one core for each service."""
         return CoreShares(
             **{name: min(1.0, each / analysts) for name, each in asdict(self).items()}

@@ -45,7 +45,7 @@ class ProgressDeadline:
         self._last: _Usage | None = None
 
     @classmethod
-    def of_start(cls, pid: int, limit_s: float) -> "ProgressDeadline":
+    def of_start(cls, pid: int, limit_s: float) -> ProgressDeadline:
         """For the start of a process, with all its descendants."""
         return cls(lambda: (pid, *descendants(pid)), limit_s)
 

@@ -45,7 +45,7 @@ def _read_numbers(*files: Path) -> list[int]:
     """The numbers in the files; none if a file is missing or says `max`."""
     try:
         return [int(word) for file in files for word in file.read_text().split()]
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return []
 
 

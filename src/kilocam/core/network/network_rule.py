@@ -91,7 +91,7 @@ class NetworkRule:
         }
 
     @classmethod
-    def from_json(cls, data: Mapping[str, Any]) -> "NetworkRule":
+    def from_json(cls, data: Mapping[str, Any]) -> NetworkRule:
         """The rule that `as_json` has described."""
         return cls(data["tenant"], tuple(data["networks"]), dict.fromkeys(data["closed"], ()))
 

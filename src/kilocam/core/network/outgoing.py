@@ -3,12 +3,10 @@
 import re
 import ssl
 from pathlib import Path
-from typing import TypeVar
 from urllib.parse import quote, unquote, urlsplit
 
 from kilocam.core.errors import ConfigError
 
-_Error = TypeVar("_Error", bound=BaseException)
 _PEM = re.compile(rb"-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----")
 _PROXY = re.compile(
     r"(?:(?P<scheme>\w+)://)?(?:(?P<user>[^:]*)(?::(?P<password>.*))?@)?"
@@ -33,7 +31,7 @@ def create_client_context(authority: str = "") -> ssl.SSLContext:
             data = Path(authority).read_bytes()
             blocks = _PEM.findall(data.replace(b"\0", b""))  # Windows also saves text as UTF-16
             context.load_verify_locations(cadata=b"\n".join(blocks).decode() or data)
-        except (ssl.SSLError, ValueError):
+        except ssl.SSLError, ValueError:
             raise ConfigError(f"{authority} has no certificate in PEM or DER format") from None
         except OSError as error:
             raise ConfigError(f"{authority} cannot be read: {error.strerror}") from None
@@ -67,7 +65,9 @@ def describe_proxy(proxy: str) -> str:
     return f" through the proxy {urlsplit(proxy).netloc.rpartition('@')[2]}" if proxy else ""
 
 
-def find_cause(error: BaseException | None, kind: type[_Error]) -> _Error | None:
+def find_cause[Error: BaseException](
+    error: BaseException | None, kind: type[Error]
+) -> Error | None:
     """The error of a kind that is behind that of an HTTP library, such as a refused certificate."""
     while error is not None and not isinstance(error, kind):
         error = error.__cause__ or error.__context__

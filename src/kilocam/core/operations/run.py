@@ -90,7 +90,7 @@ class OperationRun:
             try:
                 async with asyncio.timeout_at(ends_s):
                     is_ending = await self._write("renew", LEASE_S, self._progress)
-            except (OperationsUnavailable, TimeoutError):
+            except OperationsUnavailable, TimeoutError:
                 continue
             if is_ending is None or (is_ending and not self.is_undo):
                 break

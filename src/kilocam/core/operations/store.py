@@ -98,7 +98,7 @@ class OperationStore:
             raise OperationConflict(f"operation {id_} can no longer be undone: wait for its end")
         return record
 
-    async def follow(self, tenant: str, id_: str) -> AsyncGenerator[OperationRecord, None]:
+    async def follow(self, tenant: str, id_: str) -> AsyncGenerator[OperationRecord]:
         """The state twice a second, the last one at its end; it waits for a lost database."""
         record = await self.get(tenant, id_)
         while record.is_open:
@@ -155,7 +155,7 @@ async def insert_operation(
 def read_record(row: Row) -> OperationRecord:
     """The record in a row."""
     values = {each.name: row[each.name] for each in fields(OperationRecord)}
-    return OperationRecord(**values | {"state": OperationState(row["state"])})
+    return OperationRecord(**{**values, "state": OperationState(row["state"])})
 
 
 def map_operation_errors() -> AbstractContextManager[None]:

@@ -37,7 +37,7 @@ class AnalysisSettings(Section):
     """Model that detects objects. While `yolox-nano` is not installed or does not start,
     `ssdlite-mobilenet-v2-int8` runs in its place."""
     accelerator: Accelerator = "cpu"
-    """Device that detects objects. All but `cpu` need another package of ONNX Runtime."""
+    """Device that detects objects. All but `cpu` need a further package."""
     workers: Annotated[int, Field(ge=1, le=1024)] | None = None
     """Most processes that detect objects on this machine. They start when the load needs them.
     Default: one for each core and one for each analyst, as far as the memory allows; 3 with a

@@ -57,7 +57,7 @@ class SettingsFile:
     values: Mapping[str, Any] = field(default_factory=dict, repr=False)  # TOML's values
 
     @classmethod
-    def read(cls, path: Path) -> "SettingsFile":
+    def read(cls, path: Path) -> SettingsFile:
         """Read the file without checking its values.
 
         Raises:

@@ -1,13 +1,12 @@
 """The base of the JSON forms that other programs send and get."""
 
-from typing import Annotated, Generic, TypeVar
+from typing import Annotated
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, WithJsonSchema
 
 from kilocam.core import ConfigError, parse_time
 from kilocam.core.languages import language_codes
 
-_Item = TypeVar("_Item")
 Ids = Annotated[str, Field(max_length=63)]
 Micro = Annotated[
     int, Field(ge=0, lt=32_503_680_000_000_000, description="Microseconds since 1970 UTC.")
@@ -70,17 +69,21 @@ class SpanOut(ApiModel):
     end: str
 
 
-class WholeList(ApiModel, Generic[_Item]):
+class WholeList[Item](
+    ApiModel,
+):
     """The base of a list that has one page only."""
 
-    items: list[_Item]
+    items: list[Item]
     next_cursor: None = None
 
 
-class PagedList(ApiModel, Generic[_Item]):
+class PagedList[Item](
+    ApiModel,
+):
     """The base of one page of a list."""
 
-    items: list[_Item]
+    items: list[Item]
     next_cursor: str | None
 
 

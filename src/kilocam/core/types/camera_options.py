@@ -105,7 +105,7 @@ class CameraOptions(BaseModel):
         return hash((self.record, self.onvif_url))
 
     @property
-    def options(self) -> "CameraOptions":
+    def options(self) -> CameraOptions:
         """The options alone, without the fields of a subclass."""
         return CameraOptions(**self.model_dump(include=set(CameraOptions.model_fields)))
 

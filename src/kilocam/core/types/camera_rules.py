@@ -446,7 +446,7 @@ def _time_zone(name: str) -> tzinfo:
         return UTC
     try:
         return ZoneInfo(name)
-    except (KeyError, ValueError, OSError):
+    except KeyError, ValueError, OSError:
         raise ConfigError(
             f"schedule: time zone {name!r} is not known on this machine: give an IANA name such "
             "as Europe/Berlin (on a machine without any, install its package tzdata)"

@@ -210,7 +210,7 @@ class StreamPosition(NamedTuple):
         return f"{self.epoch}-{self.sequence}"
 
     @classmethod
-    def parse(cls, text: str) -> "StreamPosition":
+    def parse(cls, text: str) -> StreamPosition:
         """Parse the result of `str(position)`.
 
         Raises:

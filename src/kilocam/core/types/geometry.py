@@ -137,7 +137,7 @@ class Homography:
     matrix: _Matrix
 
     @classmethod
-    def from_points(cls, image: Sequence[Point], ground: Sequence[Point]) -> "Homography":
+    def from_points(cls, image: Sequence[Point], ground: Sequence[Point]) -> Homography:
         """The mapping defined by four points; both quadrilaterals must be convex."""
         return cls(_product(_from_square(ground), _inverse(_from_square(image))))
 

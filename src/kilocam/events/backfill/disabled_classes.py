@@ -77,7 +77,7 @@ class DisabledClassLog:
                     [key.partition for key, _ in new],
                     sorted(labels),
                 )
-        except (UnknownTenant, TenantUnavailable, RowRejected):
+        except UnknownTenant, TenantUnavailable, RowRejected:
             return  # The windows fail for the same reason, and may be passed in again.
         if len(self._noted) > _KNOWN_MOST:
             self._noted.clear()  # Recording a range twice does no harm.

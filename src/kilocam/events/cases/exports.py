@@ -5,13 +5,15 @@ from contextlib import aclosing
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
+from pydantic import BaseModel
+
 from kilocam.core import DAY_US, CameraKey, format_time, now_us, parse_time
 from kilocam.core.operations import Finished, NewOperation, OperationKind, OperationRun
 from kilocam.core.operations.store import missing_operation
 from kilocam.events.cases.store import CaseStore
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access import BinaryAnswer, Caller, Problem
-from kilocam.fleet.access.long_calls import In, LongCalls, OperationStatus, Prepare, may_see
+from kilocam.fleet.access.long_calls import LongCalls, OperationStatus, Prepare, may_see
 from kilocam.recording.evidence import EXPORT_PREFIX, ExportsFull, OperationFiles, StoredFile
 from kilocam.recording.playback import ViewOptions
 
@@ -23,7 +25,7 @@ _KEEP_US = DAY_US
 class ExportAnswer(BinaryAnswer):
     """An answer that can also be stored. A download needs the same `masks`, or the `case`."""
 
-    body: AsyncGenerator[bytes, None]
+    body: AsyncGenerator[bytes]
     file_name: str
     progress: Callable[[int], float]
     """From 0 to 1, after so many bytes."""
@@ -35,7 +37,7 @@ class ExportFile(NamedTuple):
     """A finished export; `read` gives the bytes of [start, end)."""
 
     file: StoredFile
-    read: Callable[[int, int], AsyncGenerator[bytes, None]]
+    read: Callable[[int, int], AsyncGenerator[bytes]]
     name: str
     content_type: str
 
@@ -56,7 +58,7 @@ class Exports:
     def __post_init__(self) -> None:
         self.long.add(OperationKind(EXPORT, self._step, self.written.undo))
 
-    def starter(
+    def starter[In: BaseModel](
         self,
         name: str,
         takes: type[In],
@@ -71,7 +73,7 @@ class Exports:
 
         return self.long.starter(order)
 
-    def set_call(
+    def set_call[In: BaseModel](
         self, name: str, takes: type[In], call: Callable[[Caller, In], Awaitable[Any]]
     ) -> None:
         """Let `call` answer the exports of this name. `Any`: a catalogue forgets the type."""
@@ -121,7 +123,7 @@ class Exports:
             raise Problem(404, "not-found", f"export {record.id} has no file now: {remedy}")
         file = StoredFile.model_validate(result)
 
-        def read(start: int, end: int) -> AsyncGenerator[bytes, None]:
+        def read(start: int, end: int) -> AsyncGenerator[bytes]:
             chunks = self.written.files.read(caller.tenant, file, start, end)
             if not result["case"]:
                 chunks = while_masks_hold(self.cameras, caller, key, view, chunks)
@@ -143,8 +145,8 @@ async def while_masks_hold(
     caller: Caller,
     key: CameraKey,
     view: ViewOptions,
-    chunks: AsyncGenerator[bytes, None],
-) -> AsyncGenerator[bytes, None]:
+    chunks: AsyncGenerator[bytes],
+) -> AsyncGenerator[bytes]:
     """Stop when the masks change: a download may take hours."""
     async with aclosing(chunks):
         async for chunk in chunks:

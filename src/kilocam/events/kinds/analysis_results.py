@@ -111,7 +111,7 @@ class StageCount:
     passed: int = 0
     cost_us: int = 0
 
-    def __add__(self, other: "StageCount") -> "StageCount":
+    def __add__(self, other: StageCount) -> StageCount:
         return StageCount(
             seen=self.seen + other.seen,
             passed=self.passed + other.passed,

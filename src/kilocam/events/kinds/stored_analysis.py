@@ -45,7 +45,7 @@ class StoredAnalysis:
     is_backfill: bool = False
     """Such objects get only what `add_objects` gives them."""
 
-    def since(self, looked_us: int) -> "StoredAnalysis":
+    def since(self, looked_us: int) -> StoredAnalysis:
         """The part that was analysed since a time."""
         windows = [each for each in self.windows if each.looked_us >= looked_us]
         events = [each for each in self.events if each.looked_us >= looked_us]

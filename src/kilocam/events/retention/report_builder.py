@@ -40,7 +40,7 @@ def read_thinning_status(data: DataDir) -> ThinningStatus:
     """The last status; an empty one if nothing has been thinned."""
     try:
         return ThinningStatus.model_validate_json(thinning_status_file(data).read_bytes())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return ThinningStatus()
 
 

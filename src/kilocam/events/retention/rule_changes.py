@@ -1,10 +1,9 @@
 """Lists and changes the retention rules of cameras and groups."""
 
 from dataclasses import dataclass
-from typing import Annotated
+from typing import Annotated, override
 
 from pydantic import Field
-from typing_extensions import override
 
 from kilocam.core import SITE_SCHEME, format_duration
 from kilocam.core.settings import StorageSettings

@@ -19,7 +19,6 @@ from kilocam.events.types import (
     AccessFilter,
     Event,
     EventFilter,
-    Item,
     ResultPage,
     SearchMatch,
     SearchResult,
@@ -197,6 +196,6 @@ class EventSearch(ABC):
         return await self.count_matches(tenant, scope, cameras_without_text, zone)
 
 
-async def pass_all(items: Sequence[Item]) -> Sequence[Item]:
+async def pass_all[Item](items: Sequence[Item]) -> Sequence[Item]:
     """The `AccessFilter` that hides nothing."""
     return items

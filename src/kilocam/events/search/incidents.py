@@ -3,11 +3,8 @@
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from itertools import groupby
-from typing import TypeVar
 
 from kilocam.events.types import Event, SearchMatch
-
-_Item = TypeVar("_Item")
 
 QUIET_US = 60_000_000
 STEP_US = 600_000_000
@@ -55,11 +52,11 @@ def group_incidents(found: Sequence[SearchMatch]) -> tuple[Incident, ...]:
     return tuple(sorted(incidents, key=lambda each: min(rank[event.id] for event in each.events)))
 
 
-def split_incidents(
-    items: Iterable[_Item], span_of: Callable[[_Item], tuple[int, int]]
-) -> list[list[_Item]]:
+def split_incidents[Item](
+    items: Iterable[Item], span_of: Callable[[Item], tuple[int, int]]
+) -> list[list[Item]]:
     """Split what one camera saw, in order of time, where a minute passes without anything."""
-    groups: list[list[_Item]] = []
+    groups: list[list[Item]] = []
     begun_us = quiet_us = last_us = 0
     for item in items:
         start_us, end_us = span_of(item)

@@ -44,7 +44,7 @@ class SpokenWords:
     one must have the sentence, and a similar word: "in the yard" alone is no "car in the yard"."""
 
     @classmethod
-    def of_query(cls, query: SearchQuery, sentence: str) -> "SpokenWords":
+    def of_query(cls, query: SearchQuery, sentence: str) -> SpokenWords:
         """Classes and colours count as the words that were typed."""
         classes = [e for e in query.class_words if kind_of(e) not in TEXT_AND_AUDIO_CLASSES]
         typed = {COLOUR_NAMES.get(each, each): each for each in _split(sentence)}

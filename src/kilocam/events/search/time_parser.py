@@ -208,7 +208,7 @@ def parse_time_expression(
 
 
 def _parse_earlier_period(
-    time_text: "_TimeText", today: date, now_us: int, zone: tzinfo
+    time_text: _TimeText, today: date, now_us: int, zone: tzinfo
 ) -> tuple[int, int] | None:
     """Return start and end of "an hour ago", "two weeks ago" or a weekend; None for other times."""
     match = time_text.take(_DURATION_MARK, _WEEKEND, _MOMENT_AGO, _PERIOD_AGO)

@@ -33,7 +33,7 @@ IDLE_READER_S = 30.0
 """A reader without listeners runs this much longer, so that a reloaded page finds it."""
 _FIRST_RETRY_S, _LONGEST_RETRY_S = 2.0, 4.0
 
-ChangeNotifications = Callable[[str], AsyncGenerator[object, None]]
+ChangeNotifications = Callable[[str], AsyncGenerator[object]]
 """Yields an item whenever events of a tenant change. Notifications may be lost."""
 
 
@@ -80,7 +80,7 @@ class ChangeFeed:
         for channel in self._channels.values():
             channel.news.set()
 
-    async def __aenter__(self) -> "ChangeFeed":
+    async def __aenter__(self) -> ChangeFeed:
         return self
 
     async def __aexit__(self, *_: object) -> None:

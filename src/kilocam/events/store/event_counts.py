@@ -71,7 +71,7 @@ async def load_event_counts(
     return await asyncio.to_thread(_add_up, rows, place_parts, part_count)
 
 
-def _add_up(rows: Iterable[Row], place_parts: "NDArray[np.int64]", part_count: int) -> PartCounts:
+def _add_up(rows: Iterable[Row], place_parts: NDArray[np.int64], part_count: int) -> PartCounts:
     """`place_parts` has the part of each place of the rows, or `part_count` to leave it out."""
     import numpy as np
 

@@ -2,9 +2,8 @@
 
 from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
+from typing import override
 from uuid import UUID
-
-from typing_extensions import override
 
 from kilocam.core import DAY_US, MINUTE_US, SECOND_US, CameraKey, Span, Window
 from kilocam.core.database import Row, TenantDatabase, Transaction

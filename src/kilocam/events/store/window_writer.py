@@ -13,7 +13,6 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 from datetime import date
 from operator import attrgetter
-from typing import TypeVar
 
 from kilocam.core import (
     DAY_US,
@@ -85,8 +84,6 @@ _RECENT_US = 70 * MINUTE_US
 _write_order = attrgetter("partition", "window.camera", "window.start_us")
 """The order in which one tenant's windows are written."""
 
-_Offered = TypeVar("_Offered", bound=OfferedWindow)
-_Position = TypeVar("_Position", StreamPosition, int)
 FindCameras = Callable[[Transaction, str, Sequence[str]], Awaitable[Sequence[str]]]
 """Finds those of a tenant's cameras that have rules; it saves loading the rules of the others."""
 
@@ -153,7 +150,7 @@ class WindowWriter:
             await self._unstorable.days_missing(valid_days(starts_us))
         except (RowRejected, ConfigError) as error:
             raise ResultRejected(str(error)) from error
-        except (DatabaseUnavailable, StatementTimeout):
+        except DatabaseUnavailable, StatementTimeout:
             raise
         except DatabaseError as error:
             self._unstorable.write_failed(result.window, error)
@@ -187,7 +184,7 @@ class WindowWriter:
             except (DatabaseUnavailable, StatementTimeout) as error:
                 failure = error
                 later += group
-            except (DatabaseError, ConfigError):
+            except DatabaseError, ConfigError:
                 alone += group  # written one by one, each gets its own error
             else:
                 alone += known
@@ -261,7 +258,7 @@ class WindowWriter:
                 async with self._database.for_tenant(tenant := row["member"]) as transaction:
                     settled |= await self._settled(transaction, tenant, whole, position)
                     objects |= await load_last_objects(transaction, tenant, whole, since_us)
-            except (UnknownTenant, TenantUnavailable):
+            except UnknownTenant, TenantUnavailable:
                 continue  # deleted; or away, and then its newest windows are offered again
         return ResumePoint(
             position=position,
@@ -302,9 +299,9 @@ class WindowWriter:
                 await self._add_objects(transaction, tenant, written)
         except TenantUnavailable:
             return False
-        except (DatabaseUnavailable, StatementTimeout):
+        except DatabaseUnavailable, StatementTimeout:
             raise
-        except (DatabaseError, ConfigError):
+        except DatabaseError, ConfigError:
             return False
         for each, day in zip(ordered, days, strict=True):
             assert day is not None
@@ -399,7 +396,9 @@ class WindowWriter:
         return news
 
 
-def resume_position(partition: int, saved: Mapping[int, _Position]) -> _Position | None:
+def resume_position[Position: (StreamPosition, int)](
+    partition: int, saved: Mapping[int, Position]
+) -> Position | None:
     """A checkpoint also holds for all parts of its partition, and those of all parts for it."""
     known = [saved[each] for each in (partition, whole_partition(partition)) if each in saved]
     parts = subpartitions_of(partition)
@@ -408,12 +407,12 @@ def resume_position(partition: int, saved: Mapping[int, _Position]) -> _Position
     return max(known, default=None)
 
 
-def _by_day(
-    windows: Iterable[_Offered],
-) -> tuple[list[tuple[tuple[str, date], list[_Offered]]], list[_Offered]]:
+def _by_day[Offered: OfferedWindow](
+    windows: Iterable[Offered],
+) -> tuple[list[tuple[tuple[str, date], list[Offered]]], list[Offered]]:
     """Windows by tenant and day, in this order, and those of no day that a clock shows."""
-    groups: dict[tuple[str, date], list[_Offered]] = defaultdict(list)
-    undated: list[_Offered] = []
+    groups: dict[tuple[str, date], list[Offered]] = defaultdict(list)
+    undated: list[Offered] = []
     for each in windows:
         day = valid_day(each.window.start_us)
         (undated if day is None else groups[each.window.tenant, day]).append(each)

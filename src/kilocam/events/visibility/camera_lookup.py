@@ -6,7 +6,7 @@ from contextlib import suppress
 from dataclasses import replace
 from datetime import tzinfo
 from functools import cached_property, partial
-from typing import Any, ClassVar, Protocol, TypeVar
+from typing import Any, ClassVar, Protocol
 
 from kilocam.core import CameraKey, check_id
 from kilocam.core.names import NamedCamera
@@ -44,8 +44,6 @@ from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.plates.lists import PlateDirectory
 from kilocam.recording.playback import ViewOptions
 
-_Result = TypeVar("_Result", bound="_EventResult")
-_Item = TypeVar("_Item", Event, SearchMatch, SimilarEvent)
 _DATABASE_S = 2.0
 """Live view and snapshots go on without an answer after this time."""
 _HIDE_DIGITS = {"plates", "vehicles"}
@@ -247,7 +245,9 @@ class CameraLookup:
             raise Problem(403, "forbidden", "this text is from an area that your role does not see")
         return visible[0]
 
-    async def redact_results(self, caller: Caller, found: Sequence[_Result]) -> tuple[_Result, ...]:
+    async def redact_results[Result: _EventResult](
+        self, caller: Caller, found: Sequence[Result]
+    ) -> tuple[Result, ...]:
         """The same for results, each of which has an event."""
         # Two alerts may have found one event: one by its plate, which is hidden, and one by class.
         visible = await self.redact_events(caller, [each.event for each in found])
@@ -297,9 +297,9 @@ class CameraLookup:
         return CameraKey(tenant, camera)
 
 
-def access_filter(
-    caller: Caller, redact: Callable[[Caller, Sequence[_Item]], Awaitable[Sequence[_Item]]]
-) -> AccessFilter[_Item]:
+def access_filter[Item: (Event, SearchMatch, SimilarEvent)](
+    caller: Caller, redact: Callable[[Caller, Sequence[Item]], Awaitable[Sequence[Item]]]
+) -> AccessFilter[Item]:
     """The filter for what the caller may see."""
     for_caller = partial(redact, caller)
     return EditingFilter(for_caller) if sees_unmasked(caller) else for_caller

@@ -16,7 +16,7 @@ class SizedBody:
 
     size: int
     etag: str
-    read: Callable[[int, int], AsyncGenerator[bytes, None]]
+    read: Callable[[int, int], AsyncGenerator[bytes]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

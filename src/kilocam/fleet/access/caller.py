@@ -68,7 +68,7 @@ class Caller:
     """Those that were asked for plates and have switched them off. They answer all else."""
 
     @classmethod
-    def of(cls, user: Principal) -> "Caller":
+    def of(cls, user: Principal) -> Caller:
         """A user without a request, such as the receiver of a notification."""
         return cls(tenant=user.tenant, principal=user)
 
@@ -127,7 +127,7 @@ class Caller:
         """Whether it has at least the role operator for a camera."""
         return camera in self.principal.operated or role_allows(self.principal.role, Role.OPERATOR)
 
-    def for_camera(self, camera: str) -> "Caller":
+    def for_camera(self, camera: str) -> Caller:
         """The caller with its role for one camera; a camera that it may not see does not exist."""
         principal = self.principal
         if not principal.sees(camera):

@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, replace
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any
 
 from pydantic import BaseModel, Field
 
@@ -38,8 +38,7 @@ _SHOWN_KINDS = {
     "analyse_import": "analyse_windows",
 }
 """Released clients accept only `KINDS`, so a later kind is shown as the nearest of them."""
-In = TypeVar("In", bound=BaseModel)
-Prepare = Callable[[Caller, In], Awaitable[NewOperation]]
+type Prepare[In: BaseModel] = Callable[[Caller, In], Awaitable[NewOperation]]
 """Checks an input quickly, and makes the order."""
 
 
@@ -137,7 +136,9 @@ class LongCalls:
 
         self.worker.add(replace(kind, step=step))
 
-    def starter(self, prepare: Prepare[In]) -> Callable[[Caller, In], Awaitable[OperationStatus]]:
+    def starter[In: BaseModel](
+        self, prepare: Prepare[In]
+    ) -> Callable[[Caller, In], Awaitable[OperationStatus]]:
         """The function for `Endpoint.begin`, which returns at once."""
 
         async def begin(caller: Caller, given: In) -> OperationStatus:
@@ -147,7 +148,9 @@ class LongCalls:
 
         return begin
 
-    async def run(self, caller: Caller, given: In, prepare: Prepare[In]) -> OperationRecord:
+    async def run[In: BaseModel](
+        self, caller: Caller, given: In, prepare: Prepare[In]
+    ) -> OperationRecord:
         """The operation after its success; its first failure is raised as a `Problem`."""
         record = await self._order(caller, given, prepare, waits=True)
         record = await self.worker.finish(record.tenant, record.id, failures=3)
@@ -185,7 +188,7 @@ class LongCalls:
             )
         return await self.load_user(tenant, id_)
 
-    async def _order(
+    async def _order[In: BaseModel](
         self, caller: Caller, given: In, prepare: Prepare[In], *, waits: bool
     ) -> OperationRecord:
         # Before the checks: the first request may have changed what they look at.

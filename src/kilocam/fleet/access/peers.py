@@ -4,14 +4,13 @@ import json
 import logging
 import zlib
 from collections.abc import Awaitable, Callable
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from pydantic import TypeAdapter
 
 from kilocam.core import RetryDelay
 from kilocam.core.bus import PeerGroup
 
-_T = TypeVar("_T")
 _log = logging.getLogger(__name__)
 
 
@@ -22,9 +21,9 @@ class ApiPeers:
         self.group = group
         self._reloads: list[Callable[[], Awaitable[None]]] = []
 
-    def topic(
-        self, name: str, kind: type[_T], apply: Callable[[_T], Awaitable[bool | None]]
-    ) -> "PeerTopic[_T]":
+    def topic[T](
+        self, name: str, kind: type[T], apply: Callable[[T], Awaitable[bool | None]]
+    ) -> PeerTopic[T]:
         """A topic; `apply` gets the messages of other servers, and may answer with true."""
         return PeerTopic(self.group, name, kind, apply)
 
@@ -50,38 +49,38 @@ class ApiPeers:
             raise
 
 
-class PeerTopic(Generic[_T]):
+class PeerTopic[T]:
     """Messages of one type, as compressed JSON. See `PeerGroup` for the ways to send them."""
 
     def __init__(
         self,
         group: PeerGroup | None,
         name: str,
-        kind: type[_T],
-        apply: Callable[[_T], Awaitable[bool | None]],
+        kind: type[T],
+        apply: Callable[[T], Awaitable[bool | None]],
     ) -> None:
         self._group, self._name, self._apply = group, name, apply
         if group is not None:
             self._type: TypeAdapter[Any] = TypeAdapter(kind)  # `Any`: it has been checked
             group.handle(name, self._receive)
 
-    async def send(self, value: _T) -> None:
+    async def send(self, value: T) -> None:
         """Send a message that may be lost."""
         if self._group is not None:
             await self._group.send(self._name, self._encode(value))
 
-    async def announce(self, value: _T) -> None:
+    async def announce(self, value: T) -> None:
         """Report a change, and wait until the others have applied it."""
         if self._group is not None:
             await self._group.announce(self._name, self._encode(value))
 
-    async def ask(self, value: _T) -> bool:
+    async def ask(self, value: T) -> bool:
         """Wait for the others; whether one of them answered with true."""
         if self._group is None:
             return False
         return bool(await self._group.ask(self._name, self._encode(value)))
 
-    def _encode(self, value: _T) -> bytes:
+    def _encode(self, value: T) -> bytes:
         # Not pydantic's JSON, which refuses half surrogates; clients can send those.
         return zlib.compress(json.dumps(self._type.dump_python(value), default=str).encode(), 1)
 

@@ -82,7 +82,7 @@ class UserDirectory:
         try:
             with suppress(FileNotFoundError):
                 self._tenants = _FILE.validate_json(file.read_bytes())
-        except (OSError, ValueError):
+        except OSError, ValueError:
             _log.error("%s cannot be read: users can sign in once the database answers", file)
 
     def tenants(self) -> list[str]:

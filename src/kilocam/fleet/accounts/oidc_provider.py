@@ -57,7 +57,7 @@ class OidcProvider:
         self.configuration = configuration
 
     @classmethod
-    async def discover(cls, settings: OidcSettings) -> "OidcProvider":
+    async def discover(cls, settings: OidcSettings) -> OidcProvider:
         """Read the configuration."""
         issuer = settings.issuer.rstrip("/")
         found = await _request("GET", f"{issuer}/.well-known/openid-configuration")

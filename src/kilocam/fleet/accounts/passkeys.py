@@ -123,5 +123,5 @@ def _refusal() -> Iterator[None]:
 
     try:
         yield
-    except (WebAuthnException, ValueError, LookupError, TypeError, AttributeError):
+    except WebAuthnException, ValueError, LookupError, TypeError, AttributeError:
         raise InvalidField("credential", "the passkey's answer is not valid: try again") from None

@@ -80,7 +80,7 @@ class SharedRevocations:
                 await self._bucket(entry).update(entry.key, entry, 0)
         except RevisionConflict:
             return False
-        except (BusError, TimeoutError):
+        except BusError, TimeoutError:
             self._unstored[entry.name] = entry.until_us
         await self._topic.ask({entry.name: entry.until_us})
         return True

@@ -58,7 +58,7 @@ class AddressCipher:
             return AESGCM(key.secret).decrypt(
                 raw[:_NONCE_BYTES], raw[_NONCE_BYTES:], context.encode()
             )
-        except (ValueError, InvalidTag):
+        except ValueError, InvalidTag:
             raise DecryptionFailed(
                 f"the encrypted address of {context} is damaged or belongs to another camera: "
                 "set the address again"

@@ -121,7 +121,7 @@ def _read(path: Path) -> list[SecretKey]:
             )
             for i in items
         ]
-    except (ValueError, KeyError, TypeError, binascii.Error):
+    except ValueError, KeyError, TypeError, binascii.Error:
         raise ConfigError(
             f"key file {path} is not a key file of Kilocam: restore it from a backup"
         ) from None

@@ -36,7 +36,7 @@ class MachineAdmin:
         read = self._read_states if self.is_shared else self._read_own_state
         try:
             return await asyncio.to_thread(read)
-        except (OSError, ValueError, KeyError):
+        except OSError, ValueError, KeyError:
             raise MachinesUnavailable(
                 "the machines are not known yet: try again in some seconds, then see the log"
             ) from None

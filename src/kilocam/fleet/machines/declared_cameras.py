@@ -70,7 +70,7 @@ def merge_declarations(view: MachinesView, cipher: AddressCipher) -> DeclaredCam
         declaration = view.declarations[name]
         try:
             declared = _unseal(name, declaration, cipher) if declaration.cameras else []
-        except (DecryptionFailed, ValueError, zlib.error):
+        except DecryptionFailed, ValueError, zlib.error:
             _log.warning(
                 "the cameras in the settings file of machine %s are not applied: give it the same "
                 "key file and the same version of Kilocam as the others",

@@ -4,7 +4,7 @@ import logging
 import time
 from collections.abc import Callable
 from contextlib import aclosing
-from typing import Any, TypeVar
+from typing import Any
 
 from kilocam.core.bus import Bus, KeyValueChange, KeyValueEntry
 from kilocam.fleet.machines.records import (
@@ -34,7 +34,6 @@ _KINDS: dict[str, type[SharedValue]] = {
     )
 }
 
-_V = TypeVar("_V", bound=SharedValue)
 _log = logging.getLogger(__name__)
 
 
@@ -47,7 +46,7 @@ class MachineRegistry:
         self._unreadable: set[str] = set()
         self.view = MachinesView()
 
-    async def get(self, kind: type[_V], name: str) -> KeyValueEntry[_V | None] | None:
+    async def get[V: SharedValue](self, kind: type[V], name: str) -> KeyValueEntry[V | None] | None:
         """The newest entry; its value is None if this version cannot read it."""
         key = f"{kind.KIND}.{name}"
         entry = await self._bucket.get(key)
@@ -116,7 +115,7 @@ class MachineRegistry:
         if (before, away, was_away) != (value, view.timer.ended, view.is_away(name)):
             view.changes += 1
 
-    def _unpack(self, kind: type[_V], key: str, packed: bytes) -> _V | None:
+    def _unpack[V: SharedValue](self, kind: type[V], key: str, packed: bytes) -> V | None:
         try:
             return kind.unpack(packed)
         except ValueError:

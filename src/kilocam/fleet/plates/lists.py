@@ -63,7 +63,7 @@ class PlateEntry:
         """Whether it has begun, and not ended."""
         return (self.from_us or 0) <= now_us and not self.has_ended(now_us)
 
-    def is_same_plate(self, other: "PlateEntry") -> bool:
+    def is_same_plate(self, other: PlateEntry) -> bool:
         """K AX 123 and KA X 123 have one key, and are two plates. KAX 123 may be either."""
         mine, others = ({*accumulate(map(len, each.plate.split()))} for each in (self, other))
         return self.key == other.key and (mine <= others or others <= mine)
@@ -88,7 +88,7 @@ class PlateList(Document):
 
     def with_entries(
         self, added: Iterable[PlateEntry], *, kept: Iterable[PlateEntry] = ()
-    ) -> "PlateList":
+    ) -> PlateList:
         """A copy with these plates. One of `added` takes the place of the same one in `kept`.
 
         Raises:

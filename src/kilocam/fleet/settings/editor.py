@@ -64,7 +64,7 @@ class SettingsEditor:
                 raise InvalidField(each.name, "; ".join(filter(None, (each.text, each.remedy))))
         await asyncio.to_thread(self.stored.change, changes)
 
-    async def test(self, form: FormName | str, changes: Values) -> AsyncGenerator[CheckOut, None]:
+    async def test(self, form: FormName | str, changes: Values) -> AsyncGenerator[CheckOut]:
         """The checks of a form with unsaved changes; without a form, the obstacles to them."""
         settings = await asyncio.to_thread(self.stored.preview, changes)
         config = await asyncio.to_thread(self.config_of, settings)

@@ -83,7 +83,7 @@ class StoredSettings:
         """Raises `ConfigError` if the file cannot be used."""
         try:
             return SettingsState.model_validate_json(self.data.settings.read_bytes())
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             return SettingsState()
         except (OSError, ValueError) as error:
             cause = getattr(error, "strerror", "it is damaged, or a newer Kilocam wrote it")

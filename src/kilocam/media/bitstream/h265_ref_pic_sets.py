@@ -5,12 +5,11 @@ may be coded as the difference from another. So they are parsed completely.
 """
 
 from collections.abc import Sequence
-from typing import TypeAlias
 
 from kilocam.media.bitstream.bit_reader import BitReader
 from kilocam.media.bitstream.errors import BitstreamError
 
-RefPicSet: TypeAlias = tuple[tuple[int, bool], ...]
+type RefPicSet = tuple[tuple[int, bool], ...]
 """For each picture: its order relative to the current picture, and whether the current picture may
 refer to it. Earlier pictures come first, and in each direction the nearest one."""
 

@@ -221,7 +221,7 @@ class H264QpReader:
             if end > len(bits):
                 return None
             code = int(bits[one:end], 2) - 1
-        except (ValueError, IndexError, KeyError):
+        except ValueError, IndexError, KeyError:
             return None
         values = ((frame_num - 1, self._frame_num_bits), (lsb - 1, self._lsb_bits))
         self._layouts.learn(head, pos - 1, values)

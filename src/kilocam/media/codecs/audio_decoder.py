@@ -6,7 +6,7 @@ replaced.
 
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Literal, TypeAlias, cast
+from typing import Literal, cast
 
 import av
 import numpy as np
@@ -29,7 +29,7 @@ from kilocam.media.codecs.samples import (
 DECODED_AUDIO_RATE = 16_000
 _MIN_CHUNK_SAMPLES = DECODED_AUDIO_RATE // 4
 """Samples per chunk at least; smaller arrays would cost as much time as decoding."""
-Waveform: TypeAlias = NDArray[np.float32]
+type Waveform = NDArray[np.float32]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -71,7 +71,7 @@ class AudioDecoder:
                 self._context = open_audio_decoder(self._entry)
             for frame in self._context.decode(Packet(data)):
                 out += self._resampled(frame, pts)
-        except (av.FFmpegError, ValueError, OverflowError):
+        except av.FFmpegError, ValueError, OverflowError:
             self.skipped += 1
             out += self.finish()
         return out

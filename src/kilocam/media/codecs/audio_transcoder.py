@@ -3,7 +3,6 @@
 from collections.abc import Iterator
 from fractions import Fraction
 from functools import lru_cache
-from typing import TypeAlias
 
 import av
 import numpy as np
@@ -28,7 +27,7 @@ _OPUS_PACKETS = 50
 """Opus packets per second."""
 _MAX_FILLED_GAP_S = 1.0
 """Gaps up to this length are filled with silence; after a longer one the encoder restarts."""
-_Pcm: TypeAlias = NDArray[np.float32]
+type _Pcm = NDArray[np.float32]
 
 
 @lru_cache(maxsize=256)
@@ -133,7 +132,7 @@ class AudioTranscoder:
             for frame in self._decoder.decode(packet):
                 frame.pts = None
                 parts += [np.asarray(e.to_ndarray(), np.float32).T for e in self._resampled(frame)]
-        except (av.FFmpegError, ValueError):
+        except av.FFmpegError, ValueError:
             self._resampler = None
         return np.concatenate(parts)
 
@@ -181,6 +180,6 @@ def silent_frame(entry: AacFormat) -> bytes:
             frame = AudioFrame.from_ndarray(nothing, "fltp", layout)
             frame.sample_rate = entry.sample_rate
             frames += map(bytes, encoder.encode(frame))
-    except (av.FFmpegError, ValueError):  # the encoder does not support the rate
+    except av.FFmpegError, ValueError:  # the encoder does not support the rate
         return b""
     return frames[-1]

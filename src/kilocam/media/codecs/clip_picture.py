@@ -28,7 +28,7 @@ def take_clip_picture(head: bytes, at_s: float, max_width: int) -> bytes | None:
                 gop = [packet] if packet.is_keyframe else [*gop, packet][:_MAX_DECODED]
         for each in (*gop, None):
             frame = (frame, *stream.decode(each))[-1]
-        ratio = stream.sample_aspect_ratio or 1  # PyAV 19 has a type of its own for fractions
+        ratio = stream.sample_aspect_ratio or 1  # PyAV has a type of its own for fractions
         sar = ratio.numerator, ratio.denominator
         if frame is not None:
             return DecodedPicture(frame, sar, rotation_of(frame)).jpeg(max_width=max_width)

@@ -21,7 +21,7 @@ class VideoFileError(MediaError):
     """A file of a user cannot be imported; the text is one line that says what to do about it."""
 
     @classmethod
-    def about(cls, name: str, problem: str) -> "VideoFileError":
+    def about(cls, name: str, problem: str) -> VideoFileError:
         """The error for the file with this name."""
         return cls(f"file {name!r} {problem}")
 

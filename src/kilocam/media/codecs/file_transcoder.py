@@ -121,18 +121,20 @@ class VideoWriter:
         self._stream: VideoStream = out.add_stream(
             encoding.encoder, rate=fps, options=encoding.options(fps)
         )
-        self._stream.pix_fmt = "yuv420p"
-        self._stream.thread_type = "FRAME"  # else each thread encodes its own slice
+        self._stream.cctx.pix_fmt = "yuv420p"
+        self._stream.cctx.thread_type = "FRAME"  # else each thread encodes its own slice
         self._sized = False
 
     def write(self, frame: VideoFrame) -> None:
         """Encode the next picture, scaled to the encoding's size or that of the first picture."""
         if not self._sized:
             # 4:2:0 needs an even width and height.
-            self._stream.width = (self._encoding.width or frame.width) // 2 * 2
-            self._stream.height = (self._encoding.height or frame.height) // 2 * 2
+            self._stream.cctx.width = (self._encoding.width or frame.width) // 2 * 2
+            self._stream.cctx.height = (self._encoding.height or frame.height) // 2 * 2
             self._sized = True
-        picture = tone_map(frame).reformat(self._stream.width, self._stream.height, "yuv420p")
+        picture = tone_map(frame).reformat(
+            self._stream.cctx.width, self._stream.cctx.height, "yuv420p"
+        )
         picture.pts = self._written
         picture.time_base = 1 / self._fps
         self._written += 1
@@ -159,7 +161,8 @@ def transcode(source: InputContainer, out: OutputContainer, encoding: VideoEncod
     audio = source.streams.audio[0] if source.streams.audio else None
     writer, timeline, sound = None, None, None
     if video is not None:
-        fps = Fraction(encoding.fps or video.average_rate or 25)
+        rate = encoding.fps or video.average_rate or 25
+        fps = Fraction(rate.numerator, rate.denominator)
         writer, timeline = VideoWriter(out, encoding, fps), _Timeline(fps)
     if audio is not None:
         rate = audio.codec_context.sample_rate

@@ -5,12 +5,10 @@ This package may not import `kilocam.media.rtsp`, so callers pass in an `rtsp.Ac
 
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 from kilocam.core import Piece, PieceFlag
 
-_Unit = TypeVar("_Unit")
-_Unit_co = TypeVar("_Unit_co", covariant=True)
 _NO_TIMESTAMP = -1
 _RECENT_PIECES = 4
 """A picture may have begun a few pieces ago."""
@@ -19,19 +17,19 @@ _BREAK = int(PieceFlag.DISCONTINUITY | PieceFlag.CUT)
 """Packets that retention has removed are no loss: the piece after them begins with a key frame."""
 
 
-class PacketReader(Protocol[_Unit_co]):
+class PacketReader[UnitT](Protocol):
     """Converts packets to access units; see `rtsp.AccessUnitReader`."""
 
     def read(
         self, payload: bytes, media_ts: int | None = None, *, discontinuity: bool = False
-    ) -> Iterator[_Unit_co]:
+    ) -> Iterator[UnitT]:
         """The access units that a payload completes."""
 
-    def flush(self) -> Sequence[_Unit_co]:
+    def flush(self) -> Sequence[UnitT]:
         """The unfinished access units."""
 
 
-class FootageReader(Generic[_Unit]):
+class FootageReader[Unit]:
     """Reads the pieces of one session in order, and relates their timestamps to wall time.
 
     Args:
@@ -41,7 +39,7 @@ class FootageReader(Generic[_Unit]):
     """
 
     def __init__(
-        self, packets: PacketReader[_Unit], clock_rate: int, *, from_key: bool = False
+        self, packets: PacketReader[Unit], clock_rate: int, *, from_key: bool = False
     ) -> None:
         self._packets = packets
         self._clock_rate = clock_rate
@@ -49,7 +47,7 @@ class FootageReader(Generic[_Unit]):
         self._follows_still = False
         self._recent: deque[Piece] = deque(maxlen=_RECENT_PIECES)
 
-    def read(self, piece: Piece) -> Iterator[_Unit]:
+    def read(self, piece: Piece) -> Iterator[Unit]:
         """The access units that this piece completes. Stop early to leave the rest unread."""
         payload, media_ts = piece.payload, piece.media_ts
         is_first, flags = not self._recent, int(piece.flags)
@@ -63,13 +61,13 @@ class FootageReader(Generic[_Unit]):
         is_break = not is_first and bool(flags & _BREAK)
         return self._packets.read(payload, media_ts, discontinuity=is_break)
 
-    def read_all(self, pieces: Iterable[Piece]) -> Iterator[_Unit]:
+    def read_all(self, pieces: Iterable[Piece]) -> Iterator[Unit]:
         """The access units of pieces, unfinished ones included."""
         for piece in pieces:
             yield from self.read(piece)
         yield from self.flush()
 
-    def flush(self) -> Sequence[_Unit]:
+    def flush(self) -> Sequence[Unit]:
         """The unfinished access units."""
         return self._packets.flush()
 

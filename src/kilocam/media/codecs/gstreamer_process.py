@@ -142,7 +142,7 @@ class GStreamerPipelines:
         if server is not None:
             await server.end()
 
-    async def _running_fork_server(self) -> "_ForkServer":
+    async def _running_fork_server(self) -> _ForkServer:
         async with self._starting:
             if self._fork_server is None or self._fork_server.listening.done():
                 try:

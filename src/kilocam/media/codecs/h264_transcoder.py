@@ -166,7 +166,7 @@ class H264Encoder:
         return map(self._encoded, self._encoder.encode(None))
 
     @staticmethod
-    def _encoded(packet: "Packet[av.stream.Stream]") -> EncodedPicture:
+    def _encoded(packet: Packet[av.stream.Stream]) -> EncodedPicture:
         units = split_annex_b(bytes(packet))
         assert packet.pts is not None
         return EncodedPicture(

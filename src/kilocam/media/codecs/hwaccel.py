@@ -18,7 +18,7 @@ from contextlib import suppress
 from dataclasses import asdict, dataclass
 from fractions import Fraction
 from functools import cache
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import av
 from av.codec.hwaccel import HWAccel, hwdevices_available
@@ -37,7 +37,7 @@ from kilocam.media.codecs.pattern_generator import PatternSpec, draw_pattern
 from kilocam.media.codecs.samples import H264Format, H265Format, PictureFormat
 from kilocam.media.codecs.video_decoder import DecoderFactory, open_video_decoder
 
-Codec: TypeAlias = Literal["h264", "hevc"]
+type Codec = Literal["h264", "hevc"]
 """FFmpeg's codec names."""
 _UNABLE = (av.FFmpegError, ValueError, NotImplementedError)
 """Errors of PyAV if a device or decoder is missing or does not support the format."""
@@ -189,7 +189,7 @@ def _decoded(codec: Codec, opener: DecoderFactory) -> tuple[float, list[tuple[in
 
 
 @cache
-def _test_video(codec: Codec) -> "tuple[PictureFormat, list[Packet[av.stream.Stream]]]":
+def _test_video(codec: Codec) -> tuple[PictureFormat, list[Packet[av.stream.Stream]]]:
     """Generated video as long as a media segment of playback."""
     kind = VideoEncoding if codec == "h264" else H265Encoding
     encoding = kind(width=_SEGMENT.width, height=_SEGMENT.height, fps=Fraction(_SEGMENT.fps))

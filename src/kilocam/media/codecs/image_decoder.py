@@ -21,7 +21,7 @@ class ImageTooLarge(DecodeError):
     """An image has more pixels than the caller allows."""
 
 
-def _grey(image: "Image.Image") -> "Image.Image":
+def _grey(image: Image.Image) -> Image.Image:
     """Convert 16-bit grey to 8 bits; Pillow would turn all values over 255 into white."""
     from PIL import Image
 
@@ -57,7 +57,7 @@ def decode_image(data: bytes, *, max_pixels: int) -> DecodedPicture:
         with opened:
             # Avoid a copy, which takes 100 MB for a large picture.
             pixels = np.asarray(opened if opened.mode == "RGB" else _grey(opened).convert("RGB"))
-    except (Image.DecompressionBombWarning, Image.DecompressionBombError):
+    except Image.DecompressionBombWarning, Image.DecompressionBombError:
         raise too_large from None
     except UnidentifiedImageError:
         raise DecodeError(

@@ -3,7 +3,6 @@
 import math
 from collections.abc import Iterable
 from functools import lru_cache
-from typing import TypeAlias
 
 import numpy as np
 from av.video.frame import VideoFrame
@@ -12,9 +11,9 @@ from numpy.typing import NDArray
 from kilocam.core.types.geometry import Point
 from kilocam.media.codecs.yuv420 import Plane, array_to_frame, frame_to_array, planes
 
-Box: TypeAlias = tuple[float, float, float, float]
+type Box = tuple[float, float, float, float]
 """x, y, width and height as fractions of the picture; a box may extend beyond its edges."""
-Polygons: TypeAlias = tuple[tuple[Point, ...], ...]
+type Polygons = tuple[tuple[Point, ...], ...]
 _DARK, _GREY = 40, 128
 _CELL_COUNT = 4
 """A blurred box becomes this many cells along each side, each of one colour. That is too few to

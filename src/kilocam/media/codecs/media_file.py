@@ -14,7 +14,7 @@ from fractions import Fraction
 from itertools import pairwise
 from pathlib import Path
 from statistics import median
-from typing import BinaryIO, TypeAlias
+from typing import BinaryIO
 
 import av
 import numpy as np
@@ -66,13 +66,13 @@ _ROUNDING_S = 0.005
 """Times in a file may be rounded, to milliseconds in Matroska."""
 _H265_PARAMETER_SETS = frozenset({H265NalKind.VPS, H265NalKind.SPS, H265NalKind.PPS})
 
-PictureArray: TypeAlias = np.ndarray[tuple[int, ...], np.dtype[np.uint8]]
+type PictureArray = np.ndarray[tuple[int, ...], np.dtype[np.uint8]]
 """Height x width x 3 (RGB) or height x width (grey)."""
-PcmArray: TypeAlias = np.ndarray[tuple[int, ...], np.dtype[np.int16]]
+type PcmArray = np.ndarray[tuple[int, ...], np.dtype[np.int16]]
 """Mono samples."""
-_Packet: TypeAlias = "Packet[Stream]"
-_Write: TypeAlias = Callable[[OutputContainer], None]
-_Timed: TypeAlias = Iterable[tuple[int, bytes]]
+type _Packet = "Packet[Stream]"
+type _Write = Callable[[OutputContainer], None]
+type _Timed = Iterable[tuple[int, bytes]]
 """Audio frames, each with its time in ticks of its clock."""
 
 
@@ -271,11 +271,7 @@ def _demultiplex(
             raise _Unsendable
         packets = _packets(container, name)
         origin = min(
-            (
-                packet.pts * Fraction(packet.time_base)
-                for packet in packets
-                if packet.pts is not None
-            ),
+            (packet.pts * packet.time_base for packet in packets if packet.pts is not None),
             default=Fraction(0),
         )
         try:
@@ -289,9 +285,11 @@ def _demultiplex(
 
 
 def _is_sendable(stream: Stream, codecs: Container[str]) -> bool:
+    if (context := stream.codec_context) is None:
+        return False
     # Use the codec's canonical name, because decoders may have other names.
-    name = stream.codec_context.codec.canonical_name
-    return name in codecs and (name != "aac" or bool(stream.codec_context.extradata))
+    name = context.codec.canonical_name
+    return name in codecs and (name != "aac" or bool(context.extradata))
 
 
 def _packets(container: InputContainer, name: str) -> list[_Packet]:
@@ -299,7 +297,7 @@ def _packets(container: InputContainer, name: str) -> list[_Packet]:
         packets = [p for p in container.demux() if p.size]
     except av.FFmpegError as error:
         raise _unreadable(name, error.strerror or str(error)) from None
-    sent = [p for p in packets if p.stream.type in ("video", "audio")]
+    sent = [p for p in packets if p.stream and p.stream.type in ("video", "audio")]
     for index in {p.stream_index for p in sent}:
         _fill_decoding_times([p for p in sent if p.stream_index == index])
     if any(p.pts is None or p.dts is None for p in sent):
@@ -318,7 +316,7 @@ def _fill_decoding_times(packets: list[_Packet]) -> None:
         packet.dts = times[0] - (known - number) * step
 
 
-def _ticks(value: int | None, base: Fraction, origin: Fraction, rate: int) -> int:
+def _ticks(value: int | None, base: av.AVRational, origin: Fraction, rate: int) -> int:
     assert value is not None  # `_packets` refuses such files
     return round((value * base - origin) * rate)
 

@@ -328,7 +328,7 @@ def _sample_table(table: _Table, media_at: int) -> bytes:
     return box(b"stbl", *boxes)
 
 
-def _runs(values: "array[int]", kind: str) -> bytes:
+def _runs(values: array[int], kind: str) -> bytes:
     """Count of entries, then (count, value) for each run of equal values."""
     runs = [struct.pack(f">I{kind}", len(list(run)), value) for value, run in groupby(values)]
     return struct.pack(">I", len(runs)) + b"".join(runs)
@@ -343,7 +343,7 @@ def _chunk_runs(chunks: list[tuple[int, int, int]]) -> bytes:
     return struct.pack(">I", len(entries)) + b"".join(entries)
 
 
-def _big(values: "array[int]") -> bytes:
+def _big(values: array[int]) -> bytes:
     """Big-endian bytes of an array; the array itself keeps the machine's order."""
     swapped = array(values.typecode, values)
     if sys.byteorder == "little":

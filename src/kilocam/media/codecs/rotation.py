@@ -10,7 +10,10 @@ YUV420_FORMATS = frozenset({"yuv420p", "yuvj420p"})
 
 def rotation_of(frame: VideoFrame) -> int:
     """The rotation that the display matrix of a picture from a file asks for."""
-    return round(-frame.rotation / 90) % 4 * 90 if abs(frame.rotation) <= 180 else 0
+    try:
+        return round(-frame.rotation / 90) % 4 * 90
+    except ValueError:  # a damaged matrix has no angle
+        return 0
 
 
 def upright_size(size: tuple[int, int], rotation: int) -> tuple[int, int]:

@@ -2,7 +2,7 @@
 
 import struct
 from dataclasses import dataclass, field
-from typing import ClassVar, TypeAlias
+from typing import ClassVar
 
 from kilocam.media.codecs.rotation import upright_size
 
@@ -147,11 +147,11 @@ class PcmFormat:
     channels: int
 
 
-AnyAudioFormat: TypeAlias = AacFormat | OpusFormat | PcmFormat
+type AnyAudioFormat = AacFormat | OpusFormat | PcmFormat
 """Audio formats that can be decoded."""
-Mp4AudioFormat: TypeAlias = AacFormat | OpusFormat
+type Mp4AudioFormat = AacFormat | OpusFormat
 """Audio formats that can be written to MP4."""
-Mp4Format: TypeAlias = PictureFormat | Mp4AudioFormat
+type Mp4Format = PictureFormat | Mp4AudioFormat
 """Formats that can be written to MP4."""
 
 

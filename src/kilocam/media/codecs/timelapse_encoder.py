@@ -54,7 +54,7 @@ class TimelapseEncoder:
         return self._samples(self._encoder.encode(None))
 
     @staticmethod
-    def _samples(packets: "Iterable[Packet[av.stream.Stream]]") -> Iterator[Sample]:
+    def _samples(packets: Iterable[Packet[av.stream.Stream]]) -> Iterator[Sample]:
         for packet in packets:
             assert packet.pts is not None
             data = join_avcc(split_annex_b(bytes(packet)))

@@ -5,7 +5,6 @@ details of brightness are added afterwards.
 """
 
 from functools import cache
-from typing import TypeAlias
 
 import numpy as np
 from av.video.frame import VideoFrame
@@ -14,7 +13,7 @@ from numpy.typing import NDArray
 
 from kilocam.media.codecs.rotation import plane_bytes, plane_pixels
 
-_Values: TypeAlias = NDArray[np.float32]
+type _Values = NDArray[np.float32]
 _PQ, _HLG = 16, 18
 """Transfer characteristics (ITU-T H.273 table 3)."""
 _BT709 = 1
@@ -46,7 +45,7 @@ def tone_map(frame: VideoFrame, size: tuple[int, int] | None = None) -> VideoFra
     if not is_hdr(frame):
         return frame
     whole = frame.width, frame.height
-    width, height = (max(2, side // 2 * 2) for side in map(min, size or whole, whole))
+    width, height = (max(2, side // 2 * 2) for side in map(min, size or whole, whole, strict=False))
     deep = frame.reformat(
         width,
         height,

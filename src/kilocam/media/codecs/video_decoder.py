@@ -10,7 +10,6 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from fractions import Fraction
 from functools import partial
-from typing import TypeAlias
 
 import av
 import numpy as np
@@ -32,12 +31,12 @@ from kilocam.media.codecs.tone_mapping import is_hdr, tone_map
 from kilocam.media.codecs.video_redaction import ObjectFinder, VideoRedactor
 from kilocam.media.codecs.view_options import ViewOptions
 
-Pixels: TypeAlias = NDArray[np.uint8]
-PictureRegion: TypeAlias = tuple[float, float, float, float]
+type Pixels = NDArray[np.uint8]
+type PictureRegion = tuple[float, float, float, float]
 """x, y, width and height as fractions of a picture; width and height above 0, x and y below 1."""
-DecoderFactory: TypeAlias = Callable[[PictureFormat], VideoCodecContext]
+type DecoderFactory = Callable[[PictureFormat], VideoCodecContext]
 """Opens a decoder for a picture format."""
-_Packet: TypeAlias = "Packet[Stream]"
+type _Packet = "Packet[Stream]"
 _BEST, _WORST = 2, 31
 """Range of quantiser scales of FFmpeg's MJPEG encoder."""
 _DECODERS = 4
@@ -122,7 +121,7 @@ class DecodedPicture:
             width, height = max_width, max(2, round(height * max_width / width))
         return _encode_jpeg(self._in_colour((width, height)), width, height, quality)
 
-    def seen(self, view: ViewOptions, find: ObjectFinder | None = None) -> "DecodedPicture":
+    def seen(self, view: ViewOptions, find: ObjectFinder | None = None) -> DecodedPicture:
         """The picture altered by a view; `find` finds people and vehicles to hide."""
         (frame,) = VideoRedactor(view.hidden, find, size=self.display_size).push(self._in_colour())
         if not view.flat:
@@ -277,7 +276,7 @@ def decode_until(
 
 
 def _pictures(
-    context: VideoCodecContext, entry: PictureFormat, packet: "_Packet | None"
+    context: VideoCodecContext, entry: PictureFormat, packet: _Packet | None
 ) -> list[DecodedPicture]:
     try:
         frames = context.decode(packet)

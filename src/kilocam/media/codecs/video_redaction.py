@@ -7,7 +7,6 @@ because a partly masked person might not be detected.
 
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from typing import TypeAlias
 
 import numpy as np
 from av.video.frame import VideoFrame
@@ -17,9 +16,7 @@ from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.media.codecs.image_mask import Box, paint_polygons, pixelate_boxes
 
-ObjectFinder: TypeAlias = Callable[
-    [NDArray[np.uint8], float, Sequence[str], int], Sequence[Box] | None
-]
+type ObjectFinder = Callable[[NDArray[np.uint8], float, Sequence[str], int], Sequence[Box] | None]
 """Gives the boxes of objects with these class names, or None if no detector is available.
 
 Arguments: the picture in RGB, scaled to a square of `FINDER_INPUT_SIDE`; its aspect ratio; the

@@ -7,7 +7,7 @@ import asyncio
 from collections import deque
 from collections.abc import Sequence
 from fractions import Fraction
-from typing import TypeAlias
+from typing import override
 
 import av
 from aiortc import (
@@ -19,13 +19,12 @@ from aiortc import (
 )
 from av.packet import Packet
 from av.stream import Stream
-from typing_extensions import override
 
 from kilocam.media.bitstream import H264NalKind, h264_nal_kind, parse_avc_config, split_avcc
 from kilocam.media.codecs.errors import MediaError
 from kilocam.media.codecs.samples import H264Format, MediaTrack, OpusFormat, Sample
 
-_Packet: TypeAlias = "Packet[Stream]"
+type _Packet = "Packet[Stream]"
 _START = b"\x00\x00\x00\x01"
 _MAX_OFFER_LENGTH = 32 << 10
 """Longest offer, because it is parsed on the event loop. Offers for video take a third of this."""

@@ -1,12 +1,10 @@
 """Convert pictures to 4:2:0 arrays, for painting on them, and back."""
 
-from typing import TypeAlias
-
 import numpy as np
 from av.video.frame import VideoFrame
 from numpy.typing import NDArray
 
-Plane: TypeAlias = NDArray[np.uint8]
+type Plane = NDArray[np.uint8]
 
 
 def frame_to_array(frame: VideoFrame) -> Plane:

@@ -23,7 +23,7 @@ def aac_config(fmtp: str) -> bytes:
     try:
         data = binascii.unhexlify(text)
         parse_audio_config(data)
-    except (BitstreamError, ValueError):
+    except BitstreamError, ValueError:
         return b""
     return data
 

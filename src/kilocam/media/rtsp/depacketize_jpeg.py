@@ -148,7 +148,7 @@ class JpegDepacketizer:
             self._header.append(jpeg_segment(DQT, b"".join(numbered)))
         if kind in RESTART_TYPES:
             self._header.append(jpeg_segment(DRI, payload[JPEG_HEADER : JPEG_HEADER + 2]))
-        width, height = map(_side, (across, down), self._dimensions)
+        width, height = map(_side, (across, down), self._dimensions, strict=False)
         if width and height and kind & 0x3F < 2:
             self._header.append(_frame_header(width, height, kind, len(tables)))
         return start

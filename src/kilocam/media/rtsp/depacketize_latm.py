@@ -18,7 +18,7 @@ def _stream_mux(fmtp: str) -> StreamMuxConfig | None:
     text = format_parameters(fmtp).get("config", "").strip("\"' ;")
     try:
         return parse_stream_mux(binascii.unhexlify(text))
-    except (BitstreamError, ValueError):
+    except BitstreamError, ValueError:
         return None
 
 

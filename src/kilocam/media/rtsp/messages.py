@@ -47,7 +47,7 @@ class Headers:
     items: tuple[tuple[str, str], ...] = ()
 
     @classmethod
-    def of(cls, **fields: str) -> "Headers":
+    def of(cls, **fields: str) -> Headers:
         """Create headers: `Headers.of(content_type="application/sdp")` is `Content-Type: ...`."""
         return cls(tuple((name.replace("_", "-").title(), text) for name, text in fields.items()))
 

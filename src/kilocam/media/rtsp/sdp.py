@@ -52,11 +52,11 @@ class SdpMedia:
     protocol: str = "RTP/AVP"
     mapped: bool = True
     """Whether the codec comes from a readable `a=rtpmap`."""
-    others: tuple["SdpMedia", ...] = ()
+    others: tuple[SdpMedia, ...] = ()
     """The medium in the other formats of its `m=` line; the packets show which one is in use."""
 
     @classmethod
-    def of_track(cls, track: TrackLike, control: str) -> "SdpMedia":
+    def of_track(cls, track: TrackLike, control: str) -> SdpMedia:
         """The medium that describes a track."""
         return cls(
             media=track.media,

@@ -87,7 +87,7 @@ class Case(Document):
     notes: tuple[CaseNote, ...] = ()
     links: tuple[ShareLink, ...] = ()
 
-    def check_size(self) -> "Case":
+    def check_size(self) -> Case:
         """The case itself; raises if it has too many parts."""
         if max(len(self.clips), len(self.notes), len(self.links)) > _MAX_PARTS:
             raise InvalidFleetRequest(

@@ -43,7 +43,7 @@ class ClipCopies:
                 # The right size is not enough to give up the only other copy.
                 if self.moves or await store.size(tenant, clip_id) != size:
                     await store.put(tenant, clip_id, file)
-            except (FileNotFoundError, ExportsFull):
+            except FileNotFoundError, ExportsFull:
                 raise
             except (KilocamError, OSError) as error:
                 _log.warning("clip %s was not copied: %s", clip_id, error)

@@ -18,7 +18,7 @@ _PART_BYTES = 256 << 10
 """Plain bytes in each blob but the last; part of the stored format."""
 _STORED_PART_BYTES = _PART_BYTES + BLOB_OVERHEAD
 
-ReadStored = Callable[[int, int], AsyncGenerator[bytes, None]]
+ReadStored = Callable[[int, int], AsyncGenerator[bytes]]
 """Yields those stored bytes of [start, end) that exist."""
 
 
@@ -49,7 +49,7 @@ class ClipEncryptor:
 
 async def read_plain(
     keys: FootageKeys | None, tenant: str, clip: StoredFile, read: ReadStored, span: range
-) -> AsyncGenerator[bytes, None]:
+) -> AsyncGenerator[bytes]:
     """Those bytes in `span` of the MP4 file that exist, whether it is stored encrypted or not.
 
     Raises:
@@ -66,7 +66,7 @@ async def read_plain(
 
 async def _decrypted(
     keys: FootageKeys, tenant: str, clip: StoredFile, read: ReadStored, span: range
-) -> AsyncGenerator[bytes, None]:
+) -> AsyncGenerator[bytes]:
     number, end = span.start // _PART_BYTES, -(-span.stop // _PART_BYTES)
     waiting = bytearray()
     async with aclosing(read(number * _STORED_PART_BYTES, end * _STORED_PART_BYTES)) as chunks:

@@ -128,7 +128,7 @@ class ClipFiles:
 
     async def read(
         self, tenant: str, clip: StoredFile, start: int, end: int
-    ) -> AsyncGenerator[bytes, None]:
+    ) -> AsyncGenerator[bytes]:
         """The bytes [start, end) of a clip."""
         read, span = partial(self._read_stored, tenant, clip.id), range(start, end)
         async with aclosing(read_plain(self._keys, tenant, clip, read, span)) as chunks:
@@ -142,7 +142,7 @@ class ClipFiles:
 
     async def _read_stored(
         self, tenant: str, clip_id: str, start: int, end: int
-    ) -> AsyncGenerator[bytes, None]:
+    ) -> AsyncGenerator[bytes]:
         """Those stored bytes of [start, end) that exist: from the file, then from a copy."""
         with (
             suppress(OSError),

@@ -58,7 +58,7 @@ class BucketClips:
     object of that name that is larger has a whole clip.
     """
 
-    def __init__(self, bucket: "Bucket") -> None:
+    def __init__(self, bucket: Bucket) -> None:
         self._bucket = bucket
         # Not the threads of asyncio: a store that hangs would hold them all, and other requests.
         self._threads = ThreadPoolExecutor(8, "clip-store")

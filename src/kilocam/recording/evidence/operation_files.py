@@ -24,7 +24,7 @@ class OperationFiles:
     async def write(
         self,
         run: OperationRun,
-        chunks: AsyncGenerator[bytes, None],
+        chunks: AsyncGenerator[bytes],
         progress: Callable[[int], float],
         prefix: str = "",
     ) -> StoredFile:
@@ -33,7 +33,7 @@ class OperationFiles:
         Each attempt has its own id, so a frozen worker that wakes touches no file of another.
         """
 
-        async def reported() -> AsyncGenerator[bytes, None]:
+        async def reported() -> AsyncGenerator[bytes]:
             size = 0
             async for chunk in chunks:
                 size += len(chunk)

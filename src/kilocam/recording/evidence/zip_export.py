@@ -10,11 +10,11 @@ import zipfile
 from collections.abc import AsyncGenerator, Mapping
 from contextlib import aclosing
 from importlib.resources import files
+from typing import override
 
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
-from typing_extensions import override
 
 from kilocam.core.cache import Cache
 from kilocam.core.languages import use_language
@@ -112,7 +112,7 @@ class CaseExporter:
         """Of the key that signs now, then of earlier keys."""
         return [key.fingerprint for key in derive_signing_keys(self._keyring, tenant)]
 
-    async def write_zip(self, handover: Handover) -> AsyncGenerator[bytes, None]:
+    async def write_zip(self, handover: Handover) -> AsyncGenerator[bytes]:
         """The clips, a report, their signed hashes, and a program that checks them."""
         tenant, pipe, pictures = handover.tenant, _Pipe(), {}
         with zipfile.ZipFile(pipe, "w") as archive:

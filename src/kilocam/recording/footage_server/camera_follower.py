@@ -8,7 +8,7 @@ from collections.abc import AsyncGenerator, Callable, Mapping
 from kilocam.core import CameraKey, CameraSession, Piece, PieceFlag
 from kilocam.recording.footage_server.errors import FootageServerError
 
-FollowPieces = Callable[[CameraKey], AsyncGenerator[tuple[CameraSession, Piece], None]]
+FollowPieces = Callable[[CameraKey], AsyncGenerator[tuple[CameraSession, Piece]]]
 """Yields the new pieces of a camera from one recorder or machine."""
 _Queue = asyncio.Queue[tuple[str, CameraSession, Piece]]
 _QUEUE_PIECES = 16
@@ -30,7 +30,7 @@ class CameraFollower:
         self._places = places
         self._every_s = every_s
 
-    async def follow(self, key: CameraKey) -> AsyncGenerator[tuple[CameraSession, Piece], None]:
+    async def follow(self, key: CameraKey) -> AsyncGenerator[tuple[CameraSession, Piece]]:
         """Yield new pieces until the generator is closed; waits while nobody has the camera."""
         queue: _Queue = asyncio.Queue(_QUEUE_PIECES)
         choice = PlaceChoice()

@@ -9,7 +9,6 @@ import weakref
 from collections import defaultdict
 from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Sequence
 from pathlib import Path
-from typing import TypeAlias
 
 from kilocam.core import CameraKey, CameraSession, Piece
 from kilocam.core.errors import undo_on_error
@@ -33,7 +32,7 @@ from kilocam.recording.log.read.batch_reader import CameraRange, UnsealedEntries
 _RECEIVE = 1 << 16
 _OWNERS_S, _UNKNOWN_OWNER_S = 60.0, 5.0
 """The recorders are asked for their cameras again after these times; sooner for an unknown one."""
-_Socket: TypeAlias = sockets.socket
+type _Socket = sockets.socket
 
 
 class FootageClient:
@@ -45,7 +44,7 @@ class FootageClient:
 
     async def range(
         self, key: CameraKey, from_us: int, to_us: int, *, exact: bool = False
-    ) -> AsyncGenerator[tuple[CameraSession, Piece], None]:
+    ) -> AsyncGenerator[tuple[CameraSession, Piece]]:
         """Yield the pieces of [from_us, to_us), like `Archive.pieces`.
 
         Raises:
@@ -56,7 +55,7 @@ class FootageClient:
             async for part in self._records(reader, self._timeout):
                 yield part
 
-    async def follow(self, key: CameraKey) -> AsyncGenerator[tuple[CameraSession, Piece], None]:
+    async def follow(self, key: CameraKey) -> AsyncGenerator[tuple[CameraSession, Piece]]:
         """Yield new pieces as they arrive; waits while the camera is silent.
 
         A client that reads too slowly continues at a later key frame with the flag DISCONTINUITY.

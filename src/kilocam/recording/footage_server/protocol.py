@@ -52,7 +52,7 @@ def decode_line(line: bytes | bytearray) -> Json:
     """
     try:
         values = json.loads(line.decode())
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         values = None
     if not isinstance(values, dict):
         raise InvalidResponseError(f"not a JSON object: {line[:80]!r}")

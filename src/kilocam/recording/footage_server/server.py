@@ -134,7 +134,7 @@ class FootageServer:
                 writer.write(protocol.encode_line({"ok": False, "error": str(error)}))
                 async with asyncio.timeout(_SEND_S):
                     await writer.drain()
-        except (OSError, TimeoutError, asyncio.IncompleteReadError):
+        except OSError, TimeoutError, asyncio.IncompleteReadError:
             pass  # the client disconnected or does not read
         except Exception:  # noqa: BLE001 - an error must not end the server
             _log.exception("footage server: internal error while answering a request")
@@ -227,7 +227,7 @@ class FootageServer:
         self,
         writer: asyncio.StreamWriter,
         follower: LiveFollower,
-        disconnected: "asyncio.Task[bytes]",
+        disconnected: asyncio.Task[bytes],
     ) -> None:
         packer = protocol.LivePacker()
         while not disconnected.done():

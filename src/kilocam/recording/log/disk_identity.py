@@ -133,7 +133,7 @@ def read_id(path: Path) -> str | None:
     """The id of the disk at a path; None if it has none."""
     try:
         return (path / ID_FILE).read_text(errors="replace").strip()
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return None
 
 

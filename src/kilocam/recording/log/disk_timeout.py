@@ -2,11 +2,9 @@
 
 from collections.abc import Callable
 from concurrent.futures import Future, wait
-from typing import Any, TypeVar
+from typing import Any
 
 from kilocam.core.background import start_in_thread
-
-T = TypeVar("T")
 
 
 class DiskTimeout(OSError):
@@ -29,7 +27,7 @@ class TimeoutExecutor:
         """Whether the last call still runs."""
         return self._last is not None and not self._last.done()
 
-    def run(self, work: Callable[[], T], is_computing: Callable[[], bool] = lambda: False) -> T:
+    def run[T](self, work: Callable[[], T], is_computing: Callable[[], bool] = lambda: False) -> T:
         """Return the result of `work` or raise its exception.
 
         While `is_computing` is true, the call does not wait for the disk and gets more time.

@@ -111,7 +111,7 @@ NO_KEYS = RecordCipher(_NoKeys(), encrypts=False)
 """Reads and writes plain records only."""
 
 
-def _record_key(secret: bytes, header: bytes) -> "AESGCM":
+def _record_key(secret: bytes, header: bytes) -> AESGCM:
     """The key of one record, which binds the payload to camera and time.
 
     One AES-GCM key may be used with 2^32 random nonces (NIST SP 800-38D, section 8.3). A thousand

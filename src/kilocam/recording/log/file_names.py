@@ -18,7 +18,6 @@ from concurrent.futures import FIRST_COMPLETED, wait
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 from kilocam.core import HOUR_US, ConfigError
 from kilocam.core.background import start_in_thread
@@ -28,7 +27,6 @@ from kilocam.recording.log.errors import DiskMissing
 from kilocam.recording.types.late_footage import IMPORT_RECORDER
 from kilocam.recording.types.sub_streams import ANALYSIS_KEEP_US
 
-T = TypeVar("T")
 _TIMEOUT_S = 10.0
 LOG_VERSION = 1
 VERSION_FILE = "log-version"
@@ -105,7 +103,7 @@ class FileName:
         """When its last record was stored here. Old footage of a site may have just arrived."""
         return self.created_us if self.is_imported else self.age_from_us
 
-    def after_sealing(self, first_us: int, last_us: int) -> "FileName":
+    def after_sealing(self, first_us: int, last_us: int) -> FileName:
         """The name of this file once it is sealed."""
         return replace(self, first_us=first_us, last_us=last_us, sealed=True)
 
@@ -143,7 +141,7 @@ def read_directory(path: Path) -> list[str]:
         return []
 
 
-def parse_new_names(
+def parse_new_names[T](
     names: Iterable[str], known: Mapping[str, T], parse: Callable[[str], T | None]
 ) -> dict[str, T]:
     """The log's files by name; those in `known`, an earlier result, are not parsed again."""
@@ -223,7 +221,7 @@ def prepare_path(path: Path, marks: DiskIdentities | None = None) -> None:
             version.write_text(f"{LOG_VERSION}\n")
         if marks is not None:
             marks.remember(path)
-    except (FileExistsError, NotADirectoryError):
+    except FileExistsError, NotADirectoryError:
         raise ConfigError(
             f"storage path {path}: it or a parent is a file, not a directory; "
             "move the file away or set storage.path to a directory"

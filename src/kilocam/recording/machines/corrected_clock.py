@@ -45,7 +45,7 @@ class ClockCorrection:
             stored = json.loads(self._file.read_text())
             is_same_boot = stored["boot"] == boot_id()
             boot_us, offset_us = int(stored["boot_us"]), int(stored["offset_us"])
-        except (OSError, ValueError, KeyError, TypeError, OverflowError):
+        except OSError, ValueError, KeyError, TypeError, OverflowError:
             self._boot_us = None
             return
         if is_same_boot:

@@ -54,7 +54,7 @@ class _StoredFiles:
             return []
         try:
             return self.footage.fetch_entries(file, key)
-        except (FormatError, ObjectMissing):
+        except FormatError, ObjectMissing:
             return None
 
 

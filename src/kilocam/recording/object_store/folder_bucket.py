@@ -13,10 +13,9 @@ from concurrent.futures import wait
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TypeVar
+from typing import override
 
 from blake3 import blake3
-from typing_extensions import override
 
 from kilocam.core.background import start_in_thread
 from kilocam.core.files import sync_directory, write_atomic
@@ -38,7 +37,6 @@ _CAUSES = {
 }
 _ABANDONED_S = 600  # an upload that has not grown for so long is of a process that was killed
 _BATCH = 200  # files in one call, so that a large folder misses no deadline
-_T = TypeVar("_T")
 _overdue: dict[object, Path] = {}  # calls of this process that still run after their deadline
 
 
@@ -106,7 +104,7 @@ class FolderBucket(Bucket):
     def folders(self, prefix: str) -> set[str]:
         return self._call(lambda root: {e.name for e in _entries(root, prefix) if e.is_dir()})
 
-    def _call_each(self, work: Callable[[Path, str], _T], keys: Sequence[str]) -> list[_T]:
+    def _call_each[T](self, work: Callable[[Path, str], T], keys: Sequence[str]) -> list[T]:
         """The results for the keys that exist."""
 
         def run_batch(root: Path) -> None:
@@ -114,7 +112,7 @@ class FolderBucket(Bucket):
                 with suppress(FileNotFoundError):
                     results.append(work(root, key))
 
-        results: list[_T] = []
+        results: list[T] = []
         for start in range(0, len(keys), _BATCH):  # noqa: B007 - `run_batch` reads it
             self._call(run_batch)
         return results
@@ -124,7 +122,7 @@ class FolderBucket(Bucket):
         keys = self._call(lambda root: sorted(_walk(root, prefix)))
         return self._call_each(_describe, [key for key in keys if key > (after or "")])
 
-    def _call(self, work: Callable[[Path], _T], key: str = "") -> _T:
+    def _call[T](self, work: Callable[[Path], T], key: str = "") -> T:
         """Run `work` on the folder in a thread; `key` names the object that may be missing.
 
         Nothing can interrupt a call into a share that hangs. While one is overdue, further calls
@@ -144,7 +142,7 @@ class FolderBucket(Bucket):
             causes = (text for codes, text in _CAUSES.items() if error.errno in codes)
             raise self._error(next(causes, other)) from None
 
-    def _run(self, work: Callable[[Path], _T], key: str) -> _T:
+    def _run[T](self, work: Callable[[Path], T], key: str) -> T:
         """Paths lead through the open folder, so never to the mount point below a lost share."""
         with ExitStack() as stack:
             stack.callback(os.close, descriptor := os.open(self.url, os.O_RDONLY | os.O_DIRECTORY))

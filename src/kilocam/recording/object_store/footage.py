@@ -136,13 +136,13 @@ class StoredFootage:
         for file, future in self._fetching_entries(stored, key):
             try:
                 files.append(self._file_entries(key, file, future.result()))
-            except (ObjectMissing, FormatError):
+            except ObjectMissing, FormatError:
                 away.append(_gap(file.name.first_us, file.name.last_us, _LOST))
         return SourceEntries(files=files, away=away)
 
     def _fetching_entries(
         self, files: Sequence[StoredFile], key: CameraKey
-    ) -> Iterator[tuple[StoredFile, "Future[list[IndexEntry]]"]]:
+    ) -> Iterator[tuple[StoredFile, Future[list[IndexEntry]]]]:
         for start in range(0, len(files), _PARALLEL):
             batch = []
             for file in files[start : start + _PARALLEL]:

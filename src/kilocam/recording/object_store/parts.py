@@ -10,13 +10,11 @@ import os
 from collections import deque
 from collections.abc import Sequence
 from concurrent.futures import wait
-from typing import TypeVar
 
 from kilocam.core.background import start_in_thread
 from kilocam.recording.object_store.bucket import Bucket
 from kilocam.recording.object_store.errors import ObjectMissing
 
-T = TypeVar("T")
 PART_BYTES = 16 << 20
 _PARALLEL = 4
 _free_buffers: deque[memoryview] = deque(maxlen=_PARALLEL)
@@ -58,7 +56,7 @@ def upload(bucket: Bucket, key: str, fd: int, *, resume: bool) -> None:
         future.result()
 
 
-def _take(waiting: deque[T]) -> T | None:
+def _take[T](waiting: deque[T]) -> T | None:
     try:
         return waiting.popleft()
     except IndexError:

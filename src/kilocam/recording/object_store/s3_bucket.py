@@ -9,12 +9,11 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from datetime import timedelta
 from functools import cached_property
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, override
 
 import obstore
 from obstore.exceptions import AlreadyExistsError, BaseError, PreconditionError
 from obstore.store import S3Store
-from typing_extensions import override
 
 from kilocam.core.settings import StorageSettings
 from kilocam.core.types.store_url import StoreUrl
@@ -79,7 +78,7 @@ class S3Bucket(Bucket):
     def _store_without_sha(self) -> S3Store:
         return self._client({"unsigned_payload": True})
 
-    def _client(self, options: "S3Config") -> S3Store:
+    def _client(self, options: S3Config) -> S3Store:
         url = self.url
         if self._credentials is None:
             raise ObjectStoreError(
@@ -131,7 +130,7 @@ class S3Bucket(Bucket):
         digest = hashlib.md5(data, usedforsecurity=False).hexdigest()
         return _bare(etag).lower() == digest or self.get(key) == bytes(data)
 
-    def _put(self, key: str, data: bytes | memoryview, mode: "PutMode") -> "PutResult":
+    def _put(self, key: str, data: bytes | memoryview, mode: PutMode) -> PutResult:
         store = self._store if len(data) < _LARGE_BYTES else self._store_without_sha
         return obstore.put(store, key, data, mode=mode, use_multipart=False)
 
@@ -144,7 +143,7 @@ class S3Bucket(Bucket):
                 return etag
         raise ObjectStoreError(f"object store {self.url}: {CHANGED}")
 
-    def _put_if(self, key: str, data: bytes, etag: str | None) -> "PutResult":
+    def _put_if(self, key: str, data: bytes, etag: str | None) -> PutResult:
         if self._has_conditions:
             try:
                 if etag is None:
@@ -157,7 +156,7 @@ class S3Bucket(Bucket):
         self._has_conditions = False
         return answer
 
-    def _put_if_match(self, key: str, data: bytes, tag: str) -> "PutResult":
+    def _put_if_match(self, key: str, data: bytes, tag: str) -> PutResult:
         """Ceph compares the header with a tag that has no quotes, against RFC 9110."""
         for is_bare in (self._wants_bare_tags, not self._wants_bare_tags):
             try:
@@ -179,7 +178,7 @@ class S3Bucket(Bucket):
         except FileNotFoundError:
             return None
 
-    def _put_paced(self, key: str, data: bytes, mode: "PutMode") -> "PutResult":
+    def _put_paced(self, key: str, data: bytes, mode: PutMode) -> PutResult:
         attempts = 0
         while True:
             if self._limits_writes and key in self._replaced_s:
@@ -263,7 +262,7 @@ class S3Bucket(Bucket):
         """Replace the client's errors, which have many lines and may quote signed headers."""
         try:
             yield
-        except (AlreadyExistsError, PreconditionError):
+        except AlreadyExistsError, PreconditionError:
             raise ObjectChanged(
                 f"object store {self.url}: another process has changed {key}; it is read again"
             ) from None
@@ -280,7 +279,7 @@ def _bare(etag: str) -> str:
     return etag.removeprefix("W/").strip('"')
 
 
-def _credentials(storage: StorageSettings, url: StoreUrl) -> "S3Config | None":
+def _credentials(storage: StorageSettings, url: StoreUrl) -> S3Config | None:
     """Without keys the client asks the cloud's metadata address, so that needs a permission."""
     access, secret = storage.cold_access_key, storage.cold_secret_key
     if not (access and secret):

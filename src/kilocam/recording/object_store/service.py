@@ -159,7 +159,7 @@ class StoreService:
         try:
             try:
                 has_more = task()
-            except (ObjectChanged, ObjectMissing):  # another machine was faster
+            except ObjectChanged, ObjectMissing:  # another machine was faster
                 has_more = task()
         except ObjectStoreError as error:
             self.health.failed(task.__name__, str(error))
@@ -233,7 +233,7 @@ class StoreService:
             return False
         try:
             return self._apply_rules(roots, policy, now)
-        except (ObjectChanged, ObjectMissing):
+        except ObjectChanged, ObjectMissing:
             raise
         except ObjectStoreError:
             # Expired files may go at any time, so this needs no agreement with other machines.

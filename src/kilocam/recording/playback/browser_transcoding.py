@@ -56,7 +56,7 @@ class BrowserTranscoder:
     def __init__(
         self,
         tracks: PlayableTracks,
-        pool: "TranscoderPool",
+        pool: TranscoderPool,
         view: ViewOptions,
         use: AudioUse = AudioUse.PLAYED,
     ) -> None:

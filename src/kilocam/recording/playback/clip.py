@@ -7,7 +7,6 @@ can seek (`clip_file.py`).
 from collections.abc import Generator, Iterator, Mapping
 from contextlib import closing
 from dataclasses import dataclass, replace
-from typing import TypeAlias
 
 from kilocam.core import GapCause, format_time
 from kilocam.media.codecs import (
@@ -46,7 +45,7 @@ class ClipHeader:
     """A fragment ends at the next key frame, or at this size."""
 
 
-ClipParts: TypeAlias = Generator[ClipHeader | list[Sample], None, None]
+type ClipParts = Generator[ClipHeader | list[Sample]]
 """A header, then batches of samples."""
 
 

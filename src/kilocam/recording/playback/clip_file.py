@@ -55,7 +55,7 @@ class ClipFile:
             data, at, wanted = data + more, at + len(more), wanted - len(more)
         return data
 
-    async def chunks(self, start: int = 0, end: int | None = None) -> AsyncGenerator[bytes, None]:
+    async def chunks(self, start: int = 0, end: int | None = None) -> AsyncGenerator[bytes]:
         """The bytes of [start, end) in chunks."""
         end = self.size if end is None else min(end, self.size)
         for at in range(start, end, _READ):

@@ -77,7 +77,7 @@ class ViewerQueue:
         self._over, self._error = True, error
         self._ready.set()
 
-    async def messages(self, idle_s: float) -> AsyncGenerator[LiveMessage, None]:
+    async def messages(self, idle_s: float) -> AsyncGenerator[LiveMessage]:
         """The queued messages, until the end.
 
         Raises:
@@ -274,7 +274,7 @@ class LiveBroadcaster:
         view: ViewOptions = UNALTERED_VIEW,
         wanted: ViewerFormat = ViewerFormat.SOUND,
         idle_s: float = IDLE_S,
-    ) -> AsyncGenerator[LiveMessage, None]:
+    ) -> AsyncGenerator[LiveMessage]:
         """Init segment and fragments of a camera, from its current GOP on, until its video ends.
 
         Close the generator (or cancel the task that reads it) to stop watching.

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum
 from itertools import groupby, pairwise
-from typing import Protocol, TypeAlias
+from typing import Protocol
 
 from kilocam.media.codecs import (
     AAC_FRAME,
@@ -63,7 +63,7 @@ class LiveFragment:
         return len(self.data) + sum(len(sample.data) for sample in self.samples)
 
 
-LiveMessage: TypeAlias = LiveInit | LiveFragment
+type LiveMessage = LiveInit | LiveFragment
 
 
 class Packager(Protocol):

@@ -80,7 +80,7 @@ def make_init(name: str) -> bytes:
     try:
         video = _named_format(video_text)
         sound = mp4_audio_format(decode_base64url(sound_text)) if sound_text else None
-    except (ValueError, BitstreamError):
+    except ValueError, BitstreamError:
         video = sound = None
     if video is None or not int(video_rate) or (sound_text and not (sound and int(sound_rate))):
         raise NoSuchSegment(f"init segment {name[:80]!r} has unreadable formats; reload the page")

@@ -58,7 +58,7 @@ class SegmentName:
         return f"{self.session}-{self.start_us}-{self.end_us}-{kind}{view}.m4s"
 
     @classmethod
-    def parse(cls, text: str) -> "SegmentName":
+    def parse(cls, text: str) -> SegmentName:
         """Parse a name.
 
         Raises:
@@ -97,7 +97,7 @@ class Segment:
         """Duration in seconds."""
         return (self.name.end_us - self.name.start_us) / 1_000_000
 
-    def same_init(self, other: "Segment") -> bool:
+    def same_init(self, other: Segment) -> bool:
         """Whether both segments have the same init segment."""
         return (self.video, self.sound, self.video_rate, self.sound_rate) == (
             other.video,

@@ -11,7 +11,6 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Hashable, Seque
 from contextlib import aclosing
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import ParamSpec, TypeVar
 
 from kilocam.core import HOUR_US, MINUTE_US, CameraKey, Clock, Span, SystemClock, format_time
 from kilocam.core.types.camera_rules import Redactions
@@ -58,8 +57,6 @@ MaskLookup = Callable[[CameraKey], Awaitable[Redactions]]
 """Gives a camera's current masks and redactions."""
 UNMASKED_VIEW = ViewOptions(masks="all")
 """The view for users who may see masked areas. Cameras without masks use `UNALTERED_VIEW`."""
-_P = ParamSpec("_P")
-_T = TypeVar("_T")
 _OPEN_US = _LONGEST_US = 24 * HOUR_US
 """Longest playlist, and how far ahead a playlist without an end reaches."""
 _RELOADED_US = 600_000_000
@@ -85,7 +82,7 @@ class ClipStream:
 
     mime: str
     left_out: tuple[str, ...]
-    chunks: AsyncGenerator[bytes, None]
+    chunks: AsyncGenerator[bytes]
     progress: ClipProgress = field(default_factory=ClipProgress)
 
 
@@ -128,7 +125,7 @@ class Playback:
         self._clock = clock or SystemClock()
         self._threads = WorkerThreads(limits)
 
-    async def __aenter__(self) -> "Playback":
+    async def __aenter__(self) -> Playback:
         await self._live.__aenter__()
         return self
 
@@ -336,13 +333,13 @@ class Playback:
 
         return await self._take_snapshot(key, at_us, UNALTERED_VIEW, encode)
 
-    async def _take_snapshot(
-        self, key: CameraKey, at_us: int | None, view: ViewOptions, encode: Callable[[Snapshot], _T]
-    ) -> _T:
+    async def _take_snapshot[T](
+        self, key: CameraKey, at_us: int | None, view: ViewOptions, encode: Callable[[Snapshot], T]
+    ) -> T:
         if at_us is None:
             at_us = await self._read(newest_moment, self._cache.source, key, self._clock.wall_us())
 
-        def make() -> tuple[_T, int]:
+        def make() -> tuple[T, int]:
             taken = snapshot(self._cache, key, at_us, view)
             return encode(taken), taken.taken_us
 
@@ -453,7 +450,7 @@ class Playback:
 
     def live(
         self, key: CameraKey, view: ViewOptions = UNALTERED_VIEW, *, sound: bool = True
-    ) -> AsyncGenerator[LiveMessage, None]:
+    ) -> AsyncGenerator[LiveMessage]:
         """Live video with or without sound; see `LiveBroadcaster.watch`."""
         wanted = ViewerFormat.SOUND if sound else ViewerFormat.PICTURES
         return self._live.watch(key, view=view, wanted=wanted)
@@ -473,7 +470,7 @@ class Playback:
         """End a WebRTC session; see `WebRtcSessions.end`."""
         await self._webrtc.end(key, name)
 
-    async def _read(self, work: Callable[_P, _T], *args: _P.args, **kwargs: _P.kwargs) -> _T:
+    async def _read[**P, T](self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         return await self._threads.run(self._threads.reading, work, *args, **kwargs)
 
 

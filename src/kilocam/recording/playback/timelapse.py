@@ -93,5 +93,5 @@ def _picture(
     """A key frame's picture; None if it cannot be decoded."""
     try:
         return snapshot(library, key, at_us, view)
-    except (NoFootage, NoPicture, NotPlayable):
+    except NoFootage, NoPicture, NotPlayable:
         return None

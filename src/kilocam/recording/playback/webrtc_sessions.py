@@ -146,7 +146,7 @@ class WebRtcSessions:
             _log.exception("camera %s: WebRTC session failed", key)
 
     async def _feed(
-        self, peer: "Peer", messages: AsyncGenerator[LiveMessage, None], check_access: AccessCheck
+        self, peer: Peer, messages: AsyncGenerator[LiveMessage], check_access: AccessCheck
     ) -> None:
         clock = asyncio.get_running_loop().time
         checked = begun = clock()
@@ -158,7 +158,7 @@ class WebRtcSessions:
                 return
             await self._send(peer, message)
 
-    async def _send(self, peer: "Peer", message: LiveMessage) -> None:
+    async def _send(self, peer: Peer, message: LiveMessage) -> None:
         if isinstance(message, LiveInit):
             peer.change(message.tracks)
             return
@@ -169,7 +169,7 @@ class WebRtcSessions:
             await asyncio.sleep(0)  # lets the library send the packets
 
 
-async def _first(messages: AsyncGenerator[LiveMessage, None]) -> list[LiveMessage]:
+async def _first(messages: AsyncGenerator[LiveMessage]) -> list[LiveMessage]:
     """Messages up to the second picture, which shows whether the camera uses B-frames."""
     found: list[LiveMessage] = []
     pictures = 0

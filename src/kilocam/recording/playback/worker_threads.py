@@ -12,13 +12,10 @@ from concurrent.futures import ThreadPoolExecutor
 from contextvars import copy_context
 from dataclasses import dataclass
 from functools import partial
-from typing import Generic, ParamSpec, TypeVar
 
 from kilocam.recording.playback.browser_transcoding import TRANSCODER_CAPACITY
 from kilocam.recording.playback.errors import Busy
 
-_P = ParamSpec("_P")
-_T = TypeVar("_T")
 _RETRY_S = 0.25
 
 
@@ -45,9 +42,9 @@ class WorkerThreads:
         self.encoding = asyncio.Semaphore(encodes)
         self.reading = asyncio.Semaphore(limits.reads)
 
-    async def run(
-        self, limit: asyncio.Semaphore, work: Callable[_P, _T], *args: _P.args, **kwargs: _P.kwargs
-    ) -> _T:
+    async def run[**P, T](
+        self, limit: asyncio.Semaphore, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs
+    ) -> T:
         """Run a function and return its result.
 
         Raises:
@@ -63,9 +60,9 @@ class WorkerThreads:
         finally:
             limit.release()
 
-    async def run_patiently(
-        self, limit: asyncio.Semaphore, work: Callable[_P, _T], *args: _P.args, **kwargs: _P.kwargs
-    ) -> _T:
+    async def run_patiently[**P, T](
+        self, limit: asyncio.Semaphore, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs
+    ) -> T:
         """Like `run`, but retry a function that raises `Busy`, because players would give up."""
         deadline = time.monotonic() + self._wait_s
         while True:
@@ -76,9 +73,7 @@ class WorkerThreads:
                     raise
             await asyncio.sleep(_RETRY_S)
 
-    async def iterate(
-        self, limit: asyncio.Semaphore, steps: Iterator[_T]
-    ) -> AsyncGenerator[_T, None]:
+    async def iterate[T](self, limit: asyncio.Semaphore, steps: Iterator[T]) -> AsyncGenerator[T]:
         """Run a generator step by step. Steps wait without a time limit, to complete the file."""
         shared = _Steps(steps)
         try:
@@ -91,20 +86,22 @@ class WorkerThreads:
         finally:
             await self._in_thread(shared.close)
 
-    async def _in_thread(self, work: Callable[_P, _T], *args: _P.args, **kwargs: _P.kwargs) -> _T:
+    async def _in_thread[**P, T](
+        self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs
+    ) -> T:
         call = partial(work, *args, **kwargs)
         # In the caller's context, as with `asyncio.to_thread`.
         return await asyncio.wrap_future(self._threads.submit(copy_context().run, call))
 
 
-class _Steps(Generic[_T]):
+class _Steps[T]:
     """A generator that can be closed while an abandoned worker thread still runs it."""
 
-    def __init__(self, steps: Iterator[_T]) -> None:
-        self._steps: Iterator[_T] | None = steps
+    def __init__(self, steps: Iterator[T]) -> None:
+        self._steps: Iterator[T] | None = steps
         self._lock = threading.Lock()
 
-    def next(self) -> _T | None:
+    def next(self) -> T | None:
         """The next step; None at the end."""
         with self._lock:
             return None if self._steps is None else next(self._steps, None)

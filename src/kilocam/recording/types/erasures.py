@@ -95,7 +95,7 @@ class ErasureList:
             if (state := (status.st_mtime_ns, status.st_size)) != read[0]:
                 listed = json.loads(self._file.read_bytes())["erasures"]
                 self._read = read = state, ErasedTimes(Erasure(**each) for each in listed)
-        except (OSError, ValueError, KeyError, TypeError):
+        except OSError, ValueError, KeyError, TypeError:
             return None
         return read[1]
 

@@ -23,7 +23,7 @@ class PatternGrid:
     bottom: int
 
     @classmethod
-    def under(cls, box: Box) -> "PatternGrid":
+    def under(cls, box: Box) -> PatternGrid:
         """The grid that shows the object in a box well enough to know it again."""
         x, y, w, h = box
         width = round(_COLUMNS / max(w, _COLUMNS / _MAX_WIDTH))

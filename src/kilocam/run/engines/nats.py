@@ -78,7 +78,7 @@ class NatsEngine:
         file = self._run_dir / "nats.json"
         try:
             known = NatsAccess(**json.loads(file.read_text()))
-        except (OSError, ValueError, TypeError):
+        except OSError, ValueError, TypeError:
             known = NatsAccess(port=0, user=USER, password=secrets.token_urlsafe(32))
         if _is_free(known.port):
             return known

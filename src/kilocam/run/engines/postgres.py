@@ -185,12 +185,12 @@ class EmbeddedPostgres:
             return [Path(f"/proc/{each}/stat") for each in (pid, child)]
         return []
 
-    def run_client(self, program: str, *arguments: str) -> "subprocess.CompletedProcess[str]":
+    def run_client(self, program: str, *arguments: str) -> subprocess.CompletedProcess[str]:
         """Run a client program of the package as the superuser of the running server."""
         try:
             # The server may have been started with another environment, and so another directory.
             socket = (self.cluster / "postmaster.pid").read_text().splitlines()[4]
-        except (OSError, IndexError):
+        except OSError, IndexError:
             socket = str(self.socket_directory)
         login = {"PGHOST": socket, "PGUSER": ADMIN, "PGPASSWORD": self._password}
         return subprocess.run(
@@ -435,7 +435,7 @@ def _sleeps(stat_file: Path) -> bool:
     return read_text_or_empty(stat_file).rpartition(") ")[2].startswith("S")
 
 
-def _last_error(finished: "subprocess.CompletedProcess[str]") -> str:
+def _last_error(finished: subprocess.CompletedProcess[str]) -> str:
     lines = [line for line in finished.stderr.splitlines() if line.strip()]
     errors = [line for line in lines if "error:" in line or "FATAL" in line]
     return (errors or lines or [f"exit status {finished.returncode}"])[-1]

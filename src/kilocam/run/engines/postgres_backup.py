@@ -65,7 +65,7 @@ def restore_database(engine: EmbeddedPostgres, source: Path) -> None:
 def unpack_files(archive: Path, folder: Path) -> None:
     """Unpack files and folders; raises `TarError` for all else, and for paths outside `folder`.
 
-    `tarfile` has such a filter only from Python 3.11.4 on, and Debian 12 has 3.11.2.
+    The filters of `tarfile` would accept links.
     """
     with tarfile.open(archive, "r:gz") as files:
         for member in files:

@@ -26,7 +26,7 @@ class ServiceUser:
 
     def run(
         self, argv: list[str], timeout: float, *, stdin: str = ""
-    ) -> "subprocess.CompletedProcess[str]":
+    ) -> subprocess.CompletedProcess[str]:
         """Run a program with only the rights of this user; `stdin` is its standard input.
 
         Raises:

@@ -22,7 +22,7 @@ from kilocam.run.installation.installation import Installation
 if TYPE_CHECKING:
     from kilocam.recording.footage_server.network import MachineTls, MachineWatcher
 
-_watchers: "dict[Path, MachineWatcher]" = {}
+_watchers: dict[Path, MachineWatcher] = {}
 """By data directory: all readers of a process share the probes and connections."""
 
 
@@ -71,7 +71,7 @@ def open_live_footage(installation: Installation) -> FootageClient | CameraFollo
     return CameraFollower(places)
 
 
-def watch_machines(installation: Installation) -> "MachineWatcher | None":
+def watch_machines(installation: Installation) -> MachineWatcher | None:
     """The machines of the installation, watched until the process ends; None on a single one.
 
     A command may run without the settings file, so an existing list of machines counts too.
@@ -87,7 +87,7 @@ def watch_machines(installation: Installation) -> "MachineWatcher | None":
     return _watchers[data.root]
 
 
-def machine_tls(installation: Installation) -> "MachineTls":
+def machine_tls(installation: Installation) -> MachineTls:
     """The certificate of all machines."""
     from kilocam.recording.footage_server.network import MachineTls
 

@@ -24,7 +24,7 @@ _MAX_AGE_S = 30
 class CameraStatusReader:
     """Reads the files of all recorders, each again when it has changed."""
 
-    def __init__(self, run_dir: Path, machines: "MachineWatcher | None" = None) -> None:
+    def __init__(self, run_dir: Path, machines: MachineWatcher | None = None) -> None:
         """With `machines`, the recorders of other machines count too."""
         self._run_dir = run_dir
         self._machines = machines

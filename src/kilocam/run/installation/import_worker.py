@@ -180,7 +180,7 @@ class _Worker:
         )
 
 
-def _read_input(lines: "queue.Queue[bytes]") -> None:
+def _read_input(lines: queue.Queue[bytes]) -> None:
     with open(0, "rb") as stdin:  # the lock of `sys.stdin` would abort the interpreter's exit
         for line in stdin:
             lines.put(line)

@@ -66,7 +66,7 @@ def import_space(installation: Installation) -> ImportSpace:
     return ImportSpace(installation.footage, max_size, marks)
 
 
-async def _ask_machine(machine: "RemoteMachine", request: HostRequest, body: bytes) -> HostAnswer:
+async def _ask_machine(machine: RemoteMachine, request: HostRequest, body: bytes) -> HostAnswer:
     frame = machine.request("import", body, request=request.model_dump(mode="json"))
     if (answer := await asyncio.to_thread(machine.ask, frame)) is None:
         raise ImportUnavailable(

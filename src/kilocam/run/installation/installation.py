@@ -61,11 +61,11 @@ class Installation:
     """The keys that the web UI cannot change, because they are set elsewhere."""
 
     @classmethod
-    def load(cls, data: Path, settings: Settings) -> "Installation":
+    def load(cls, data: Path, settings: Settings) -> Installation:
         """Add the settings of the web UI to those of the settings file and the environment."""
         return cls(DataDir(data), settings, find_fixed_keys(settings)).with_stored_settings()
 
-    def with_stored_settings(self) -> "Installation":
+    def with_stored_settings(self) -> Installation:
         """Read the settings of the web UI, as far as they are usable; Health names the rest."""
         stored = self.stored_settings
         with suppress(ConfigError):
@@ -83,7 +83,7 @@ class Installation:
         )
 
     @classmethod
-    def from_json(cls, config: Mapping[str, Any]) -> "Installation":  # Any: JSON
+    def from_json(cls, config: Mapping[str, Any]) -> Installation:  # Any: JSON
         """Load what `to_json` returned, in a child process."""
         settings = Settings.model_validate_json(config["settings"])
         return cls(DataDir(Path(config["data"])), settings, config.get("fixed", {}))

@@ -44,7 +44,7 @@ def _load_time(file: Path, up_us: int) -> tuple[int, int]:
         if stored["boot"] == boot_id():
             return int(stored["time_us"]), max(0, up_us - int(stored["uptime_us"]))
         return int(stored["time_us"]), min(up_us, _MAX_UPTIME_US)
-    except (OSError, ValueError, KeyError, TypeError, OverflowError):
+    except OSError, ValueError, KeyError, TypeError, OverflowError:
         return EARLIEST_US, 0
 
 

@@ -54,7 +54,7 @@ def remember_declared(file: Path, keys: Sequence[str]) -> set[str]:
     """Add to the cameras that this machine has ever declared; returns all of them (blocking)."""
     try:
         known = {str(key) for key in json.loads(file.read_text())}
-    except (OSError, ValueError, TypeError):
+    except OSError, ValueError, TypeError:
         known = set()
     if not known.issuperset(keys):
         write_atomic(file, json.dumps(sorted(known.union(keys))))

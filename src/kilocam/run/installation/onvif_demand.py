@@ -31,7 +31,7 @@ class OnvifDemand:
                 return True
             versions = assignment_versions(self._folder)
             found = versions != self._seen and any(_has_onvif(file) for file, _, _ in versions)
-        except (OSError, ValueError, KeyError, TypeError, AttributeError):
+        except OSError, ValueError, KeyError, TypeError, AttributeError:
             return False  # the recorder reports a damaged file
         self._seen = versions
         return found

@@ -310,7 +310,7 @@ async def _answers(address: str) -> bool:
     try:
         async with asyncio.timeout(3.0):
             _, writer = await asyncio.open_connection(host.strip("[]"), int(port))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
     writer.close()
     return True

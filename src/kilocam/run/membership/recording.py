@@ -115,7 +115,7 @@ class MachineRecording:
     def _failed_recorders(self) -> list[str]:
         try:
             readiness = read_readiness(self._installation.data.run)
-        except (OSError, ValueError, KeyError):
+        except OSError, ValueError, KeyError:
             return []  # a full disk, which need not be that of the footage
         # A further recorder is listed only once it is ready or has failed.
         names = self._installation.used_recorders()

@@ -14,8 +14,7 @@ from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 from socketserver import ThreadingTCPServer
-
-from typing_extensions import override
+from typing import override
 
 from kilocam.core import ConfigError
 from kilocam.core.metrics import collect_metrics
@@ -63,7 +62,7 @@ class MonitorServer(ThreadingTCPServer):
     def _readiness(self) -> tuple[HTTPStatus, str]:
         try:
             children = read_readiness(self._run_dir)
-        except (OSError, ValueError, KeyError):
+        except OSError, ValueError, KeyError:
             problem = "the state of the processes cannot be read: is the data directory full?\n"
             return HTTPStatus.SERVICE_UNAVAILABLE, problem
         if waiting := sorted(name for name, is_ready in children.items() if not is_ready):

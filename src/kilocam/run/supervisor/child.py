@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import Awaitable
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from kilocam.core import KilocamError, now_us
 from kilocam.core.background import cancel_tasks, wait_for_event
@@ -43,7 +43,6 @@ _PASSED_ON = ("PATH", "LANG", "LC_ALL", "TZ")
 _CRASH_COUNT, _CRASH_SPAN_S = 5, 900.0
 
 _log = logging.getLogger(__name__)
-_T = TypeVar("_T")
 
 
 class SupervisedChild:
@@ -275,7 +274,7 @@ class SupervisedChild:
         last = await asyncio.to_thread(_last_line, prepared.output)
         return f"{reason}: {last} (see {prepared.output})" if last else reason
 
-    async def _unless_stopped(self, work: Awaitable[_T], deadline_s: float) -> _T | None:
+    async def _unless_stopped[T](self, work: Awaitable[T], deadline_s: float) -> T | None:
         task = asyncio.ensure_future(work)
         stop = asyncio.create_task(self._stop.wait())
         try:

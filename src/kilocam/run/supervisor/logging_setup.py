@@ -140,7 +140,7 @@ class NonBlockingHandler(logging.Handler):
             try:
                 self._stream.write(line + "\n")
                 self._stream.flush()
-            except (OSError, ValueError):
+            except OSError, ValueError:
                 return  # standard error is closed
 
 

@@ -38,7 +38,7 @@ class ProcessGroup:
         output: int,
         pass_fds: Sequence[int] = (),
         cwd: Path | None = None,
-    ) -> "ProcessGroup":
+    ) -> ProcessGroup:
         """Start `argv`; `output` gets its standard output and error."""
         popen = subprocess.Popen(
             argv,

@@ -250,6 +250,6 @@ def main() -> int:
 
 if __name__ == "__main__":
     # Roles import this module by its name; without this import there would be two `RoleProcess`.
-    from kilocam.run.supervisor.role_process import main as _main
+    from kilocam.run.supervisor.role_process import main as _main  # noqa: PLW0406
 
     sys.exit(_main())

@@ -28,7 +28,7 @@ class DataLock:
         self._path = run_dir / "lock"
         self._fd = -1
 
-    def __enter__(self) -> "DataLock":
+    def __enter__(self) -> DataLock:
         """Take the lock.
 
         Raises:
@@ -61,7 +61,7 @@ def running_supervisor(run_dir: Path) -> int | None:
     try:
         status = _read_status(run_dir)
         return int(status["pid"]) if status["state"] != "stopped" else None
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return None
 
 
@@ -78,7 +78,7 @@ def read_loads(run_dir: Path) -> dict[str, float]:
     """The load of each child; empty without a current status.json."""
     try:
         return {child["name"]: float(child["load"]) for child in _read_status(run_dir)["children"]}
-    except (OSError, ValueError, KeyError):
+    except OSError, ValueError, KeyError:
         return {}
 
 
@@ -88,7 +88,7 @@ def read_failures(run_dir: Path) -> list[FailureReport]:
         status = _read_status(run_dir)
         processes = status, *status["children"]
         found = [FailureReport(**e) for process in processes for e in process.get("failures", ())]
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return []
     found.sort(key=lambda each: each.since_us, reverse=True)  # of equal ones, the oldest stays
     return [*{each.key: each for each in found}.values()][::-1]

@@ -10,7 +10,7 @@ import re
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from pydantic import BaseModel, Field, TypeAdapter
 
@@ -32,12 +32,9 @@ _MAX_ANSWER_BYTES = 32 << 20
 _FIRST_US, _LAST_US = -2_208_988_800_000_000, 253_402_214_400_000_000
 """The years 1900 to 9999, as for input."""
 _log = logging.getLogger(__name__)
-In = TypeVar("In")
-Out = TypeVar("Out")
-Merge = Callable[[dict[str, Out], Sequence[LinkedSite]], Out]
+type Merge[Out] = Callable[[dict[str, Out], Sequence[LinkedSite]], Out]
 """Makes one answer of those by region. It also gets the asked regions, of which some are silent."""
 _ID = re.compile(r"[0-9a-f-]{1,36}")
-_Given = TypeVar("_Given", bound=BaseModel)
 
 
 class _RegionProblem(BaseModel):
@@ -59,7 +56,7 @@ class Regions:
         assert self._links is not None
         return self._links
 
-    def share(
+    def share[In, Out](
         self,
         name: str,
         takes: type[In],
@@ -69,7 +66,7 @@ class Regions:
         needs: Role = Role.VIEWER,
         longest_s: float = 10.0,
         merge: Merge[Out] | None = None,
-    ) -> "RegionCall[In, Out]":
+    ) -> RegionCall[In, Out]:
         """Offer a function to the central server, and return the way to call it at regions.
 
         `function` works on local data only, and applies the caller's cameras and masks. Name and
@@ -106,7 +103,7 @@ class Regions:
 
 
 @dataclass(frozen=True)
-class RegionCall(Generic[In, Out]):
+class RegionCall[In, Out]:
     """A shared function; see `Regions.share`."""
 
     regions: Regions
@@ -209,7 +206,7 @@ class RegionCall(Generic[In, Out]):
                 answer = json.dumps(from_site(content["answer"], site))
                 return self.output_type.validate_json(answer, extra="ignore")
             problem = _RegionProblem.model_validate(content)
-        except (ValueError, TypeError, RecursionError):  # their text quotes the region's data
+        except ValueError, TypeError, RecursionError:  # their text quotes the region's data
             _log.warning("region %s: its answer to %s is not valid", site.name, self.name)
             raise _silent(site, "sent an answer that is not valid: upgrade both servers") from None
         if problem.status == 401:  # it would end the session at this server
@@ -242,9 +239,9 @@ def central_id(region: str, id_: object) -> str:
     return f"{region}.{id_ if _ID.fullmatch(str(id_)) else '-'}"
 
 
-async def locate(
-    regions: Regions, caller: Caller, given: _Given
-) -> tuple[LinkedSite | None, _Given]:
+async def locate[Given: BaseModel](
+    regions: Regions, caller: Caller, given: Given
+) -> tuple[LinkedSite | None, Given]:
     """The region that the `id` of an input names, and the input for it; None: this server."""
     name, _, id_ = dict(given)["id"].partition(".")
     if _ID.fullmatch(id_):

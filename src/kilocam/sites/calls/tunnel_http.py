@@ -4,10 +4,10 @@ import asyncio
 import socket
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
+from typing import override
 
 import h11
 import httpx2
-from typing_extensions import override
 from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed, InvalidStatus, WebSocketException
 
@@ -63,7 +63,7 @@ class HttpExchange(httpx2.AsyncByteStream):
             async with asyncio.timeout(_READ_S):
                 while (event := self._http.next_event()) is h11.NEED_DATA:
                     self._http.receive_data(await self._stream.read())
-        except (h11.RemoteProtocolError, TimeoutError):
+        except h11.RemoteProtocolError, TimeoutError:
             raise SiteSilent(self._site) from None
         return event
 
@@ -112,5 +112,5 @@ async def _shake_hands(
             raise SiteSilent(site) from None
         detail = f"site {site!r} refuses this stream: check edge.allow there"
         raise Problem(403, "forbidden", detail) from None
-    except (OSError, EOFError, ValueError, WebSocketException):  # `ValueError`: a redirect
+    except OSError, EOFError, ValueError, WebSocketException:  # `ValueError`: a redirect
         raise SiteSilent(site) from None

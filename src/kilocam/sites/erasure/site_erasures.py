@@ -127,7 +127,7 @@ class SiteErasures:
         site = await self.site_of(caller.tenant, camera)
         if site is None or site.name != names.site:
             return ErasureReceipt(is_done=True)  # it has never reported this camera
-        order = ErasureOrder(**given.model_dump() | {"camera": camera}, origin="site")
+        order = ErasureOrder(**{**given.model_dump(), "camera": camera}, origin="site")
         return await self._follow(caller, f"{site.name}/{given.id}", order)
 
     async def _preview_here(self, caller: Caller, given: PassedErasure) -> ErasurePreview:

@@ -8,7 +8,7 @@ import asyncio
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from contextlib import aclosing
 from functools import partial
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 from pydantic import BaseModel
 
@@ -44,11 +44,11 @@ Runs = Literal[
     "case_list",
     "operation_list",
 ]
-Functions: TypeAlias = dict[str, Any]
+type Functions = dict[str, Any]
 """Those of `call`, `begin` and `stream` that take the place of an endpoint's own; `Any`: each
 has its own signature."""
-Way: TypeAlias = Callable[[AnyEndpoint], Functions]
-_Handler: TypeAlias = Callable[[AnyEndpoint, Caller, LinkedSite, Any], Awaitable[object]]
+type Way = Callable[[AnyEndpoint], Functions]
+type _Handler = Callable[[AnyEndpoint, Caller, LinkedSite, Any], Awaitable[object]]
 """Answers for the camera of a site. `Any`, here and below: the endpoint's input."""
 _FOLLOW_S = 1.0
 _MAX_FOLLOWERS = 50
@@ -132,7 +132,7 @@ class Dispatcher:
 
     async def _follow_operation(
         self, own: AnyEndpoint, caller: Caller, given: Any
-    ) -> AsyncGenerator[tuple[str, str], None]:
+    ) -> AsyncGenerator[tuple[str, str]]:
         if (await locate(self._regions, caller, given))[0] is None:
             assert own.stream is not None
             async with aclosing(own.stream(caller, given)) as states:

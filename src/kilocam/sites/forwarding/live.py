@@ -70,7 +70,7 @@ class SiteLiveStreams:
         camera: str,
         view: ViewOptions,
         options: Mapping[str, str],
-    ) -> AsyncGenerator[LiveMessage, None]:
+    ) -> AsyncGenerator[LiveMessage]:
         """Messages from the last key frame on; `view` is the caller's at this server."""
         path = f"/v1/cameras/{site_camera_id(camera, site)}/live"
         async with site_deadline(site, _ADMISSION_S):

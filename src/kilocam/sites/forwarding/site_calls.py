@@ -10,7 +10,7 @@ import re
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass, field, replace
-from typing import Annotated, Any, Protocol, TypeVar
+from typing import Annotated, Any, Protocol
 from urllib.parse import quote
 
 from pydantic import BaseModel, Field
@@ -47,7 +47,6 @@ _PASSED_HEADERS = {
         re.ASCII,
     ),
 }
-_M = TypeVar("_M", bound=BaseModel)
 
 
 class _FieldError(BaseModel):
@@ -91,12 +90,12 @@ def parse_problem(site: LinkedSite, body: bytes | str) -> Problem:
     )
 
 
-def parse_answer(site: LinkedSite, body: bytes, model: type[_M]) -> _M:
+def parse_answer[M: BaseModel](site: LinkedSite, body: bytes, model: type[M]) -> M:
     """A site's JSON with this server's camera ids, without the fields of later releases."""
     try:
         renamed = json.dumps(from_site(json.loads(body), site))
         return model.model_validate_json(renamed, extra="ignore")
-    except (ValueError, RecursionError):  # their text quotes the site's data
+    except ValueError, RecursionError:  # their text quotes the site's data
         raise invalid_answer(site) from None
 
 
@@ -121,7 +120,7 @@ class AnyEndpoint(Protocol):
     media_type: str
     call: Callable[[Caller, Any], Awaitable[Any]]
     begin: Callable[[Caller, Any], Awaitable[BaseModel]] | None
-    stream: Callable[[Caller, Any], AsyncGenerator[tuple[str, str], None]] | None
+    stream: Callable[[Caller, Any], AsyncGenerator[tuple[str, str]]] | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -228,7 +227,7 @@ class SiteCalls:
             if size is None or not _ETAG.fullmatch(etag):
                 return None
 
-            def read(start: int, end: int) -> AsyncGenerator[bytes, None]:
+            def read(start: int, end: int) -> AsyncGenerator[bytes]:
                 headers = {"Range": f"bytes={start}-{end - 1}", "If-Range": etag}
                 return self.stream(caller, site, replace(request, headers=headers), end - start)
 
@@ -243,7 +242,7 @@ class SiteCalls:
 
     async def stream(
         self, caller: Caller, site: LinkedSite, request: SiteRequest, max_bytes: int
-    ) -> AsyncGenerator[bytes, None]:
+    ) -> AsyncGenerator[bytes]:
         """The body of a file; the request is sent at the first read."""
         async with self._open(caller, site, request) as response:
             if response.media_type not in _FILE_TYPES:

@@ -260,7 +260,7 @@ def _reported_status(camera: SiteCameraIn) -> ReportedCameraStatus:
 
 
 def _window_count(names: SiteCameraNames, hour: HourIn) -> HourlyWindowCount:
-    return HourlyWindowCount(**dict(hour) | {"camera": names.local_id(hour.camera)})
+    return HourlyWindowCount(**{**dict(hour), "camera": names.local_id(hour.camera)})
 
 
 def _site_event(camera: str, event: SiteEventIn) -> SiteEvent:

@@ -6,7 +6,7 @@ that a site sent before it became a region are neither listed nor counted twice.
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from kilocam.events import EventFilter
 from kilocam.fleet.access import NO_CAMERA, Caller, Problem
@@ -20,10 +20,6 @@ class OfCamera(Protocol):
     @property
     def camera(self) -> str:
         """Its id."""
-
-
-_Item = TypeVar("_Item", bound=OfCamera)
-_Value = TypeVar("_Value")
 
 
 class CameraSplit:
@@ -45,7 +41,7 @@ class CameraSplit:
         """A region's part of a filter that names its cameras."""
         return replace(wanted, cameras=self.select(region, wanted.cameras) or (NO_CAMERA,))
 
-    def join(self, answers: Mapping[str, Iterable[_Item]]) -> list[_Item]:
+    def join[Item: OfCamera](self, answers: Mapping[str, Iterable[Item]]) -> list[Item]:
         """The items of all regions, without what one says about the cameras of another."""
         found = ((region, item) for region, items in answers.items() for item in items)
         return [item for region, item in found if self.region_of(item.camera) == region]
@@ -58,17 +54,21 @@ async def split_cameras(
     return CameraSplit(await regions.concerned(caller, cameras))
 
 
-def by_owner(answers: Mapping[str, Iterable[_Item]], sites: Sequence[LinkedSite]) -> list[_Item]:
+def by_owner[Item: OfCamera](
+    answers: Mapping[str, Iterable[Item]], sites: Sequence[LinkedSite]
+) -> list[Item]:
     """The items of all regions, each from the region that answers for its camera."""
     return CameraSplit(sites).join(answers)
 
 
-def unite(answers: Mapping[str, Iterable[_Value]], _sites: object) -> list[_Value]:
+def unite[Value](answers: Mapping[str, Iterable[Value]], _sites: object) -> list[Value]:
     """The values of all regions, each once."""
     return [*{value: None for each in answers.values() for value in each}]
 
 
-def join_keys(answers: Mapping[str, Mapping[str, _Value]], _sites: object) -> dict[str, _Value]:
+def join_keys[Value](
+    answers: Mapping[str, Mapping[str, Value]], _sites: object
+) -> dict[str, Value]:
     """The entries of all regions; that of a region replaces this server's."""
     return {key: value for each in answers.values() for key, value in each.items()}
 

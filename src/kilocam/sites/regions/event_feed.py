@@ -74,7 +74,7 @@ class RegionalFeed:
             "poll_events", _Poll, _Batch, self._read_for_central, longest_s=MAX_WAIT_S + 10
         )
 
-    async def follow(self, caller: Caller, wanted: EventFilter, cursor: str) -> "EventFollower":
+    async def follow(self, caller: Caller, wanted: EventFilter, cursor: str) -> EventFollower:
         """Begin after a cursor, or else now; raises `InvalidEventRequest` for a bad one."""
         positions = parse_positions(cursor or str(await self._feed.latest_cursor(caller.tenant)))
         ChangeCursor.parse(positions[CENTRAL])

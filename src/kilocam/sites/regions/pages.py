@@ -9,12 +9,10 @@ this server's position, as in all releases.
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 
 from kilocam.events.types import ResultPage
 from kilocam.sites.calls.region_calls import CENTRAL
 
-Item = TypeVar("Item")
 SortKey = tuple[float | str, ...]
 
 
@@ -37,7 +35,7 @@ def format_positions(positions: Mapping[str, object]) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class PageOrder(Generic[Item]):
+class PageOrder[Item]:
     """The order of a list. A position is a cursor of one server; the empty one is the start."""
 
     positions: Callable[[Item], Sequence[str]]
@@ -56,7 +54,7 @@ def page_start(cursor: str | None, region: str) -> str:
     return positions.get(region, positions[CENTRAL])
 
 
-def merge_pages(
+def merge_pages[Item](
     pages: Mapping[str, ResultPage[Item]],
     silent: Collection[str],
     order: PageOrder[Item],

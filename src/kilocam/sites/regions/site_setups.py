@@ -6,7 +6,6 @@ A site that sends its events is otherwise not needed for a question.
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import replace
-from typing import Generic, TypeVar
 
 from kilocam.alerts.abilities import AbilityReader, CameraAbility
 from kilocam.core import KilocamError
@@ -22,10 +21,7 @@ _SITE_WAIT_S = 0.5
 _MAX_SITES = 1000
 
 
-_Item = TypeVar("_Item", bound=OfCamera)
-
-
-class SiteSetups(Generic[_Item]):
+class SiteSetups[Item: OfCamera]:
     """One call that lists something of each camera, with the last answers of sites.
 
     These are kept in memory, or else by `save`.
@@ -33,16 +29,16 @@ class SiteSetups(Generic[_Item]):
 
     def __init__(
         self,
-        call: RegionCall[Nothing, list[_Item]],
-        save: Callable[[Caller, LinkedSite, list[_Item]], Awaitable[None]] | None = None,
+        call: RegionCall[Nothing, list[Item]],
+        save: Callable[[Caller, LinkedSite, list[Item]], Awaitable[None]] | None = None,
     ) -> None:
         self._call = call
         self._save = save or self._remember
-        self._last_known = Cache[tuple[str, str], list[_Item]](_MAX_SITES)
-        self._late: dict[tuple[str, str], asyncio.Task[list[_Item] | None]] = {}
+        self._last_known = Cache[tuple[str, str], list[Item]](_MAX_SITES)
+        self._late: dict[tuple[str, str], asyncio.Task[list[Item] | None]] = {}
         """A call to each site that was late; the deadline of the call ends it."""
 
-    async def ask(self, caller: Caller, site: LinkedSite) -> list[_Item] | None:
+    async def ask(self, caller: Caller, site: LinkedSite) -> list[Item] | None:
         """The answer, or None; `caller` notes a silent site, but not one of an older release."""
         if site.allow == "none":
             return None
@@ -57,12 +53,12 @@ class SiteSetups(Generic[_Item]):
             await self._save(caller, site, found)
         return found
 
-    async def _remember(self, caller: Caller, site: LinkedSite, found: list[_Item]) -> None:
+    async def _remember(self, caller: Caller, site: LinkedSite, found: list[Item]) -> None:
         known = self._last_known.get((site.tenant, site.name)) or []
         others = [each for each in known if not caller.principal.sees(each.camera)]
         self._last_known.put((site.tenant, site.name), found + others)
 
-    async def ask_quickly(self, caller: Caller, site: LinkedSite) -> list[_Item] | None:
+    async def ask_quickly(self, caller: Caller, site: LinkedSite) -> list[Item] | None:
         """The same. A site that is no region and was late is not awaited until it has answered."""
         if site.events == "stay":
             return await self.ask(caller, site)
@@ -79,7 +75,7 @@ class SiteSetups(Generic[_Item]):
                 task.cancel()
         return task.result() if task.done() else None
 
-    def last_known(self, caller: Caller, site: LinkedSite) -> Sequence[_Item]:
+    def last_known(self, caller: Caller, site: LinkedSite) -> Sequence[Item]:
         """What a site that sends its events has last told of the caller's cameras."""
         known = self._last_known.get((site.tenant, site.name)) or []
         return [e for e in known if e.camera in site.cameras and caller.principal.sees(e.camera)]

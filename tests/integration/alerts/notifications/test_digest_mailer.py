@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator, Mapping
 from datetime import date, timedelta, tzinfo
 from email.message import EmailMessage
 from pathlib import Path
+from typing import override
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -23,7 +24,6 @@ from tests.integration.events.camera_days import (
     result_with_events,
     site_time_us,
 )
-from typing_extensions import override
 
 from kilocam.alerts.notifications.digest_mailer import DigestMailer
 from kilocam.alerts.notifications.smtp import MailError, SmtpMailer

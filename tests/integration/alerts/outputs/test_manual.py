@@ -29,7 +29,7 @@ def block(language: str) -> str:
 
 
 @contextmanager
-def example(port: int) -> Iterator["subprocess.Popen[str]"]:
+def example(port: int) -> Iterator[subprocess.Popen[str]]:
     program = block("python").replace("9000", str(port))
     with subprocess.Popen(
         [sys.executable, "-c", program],

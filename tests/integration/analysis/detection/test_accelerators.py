@@ -1,6 +1,7 @@
 """An accelerator reaches ONNX Runtime, which may not replace it by the CPU in silence."""
 
 import asyncio
+from importlib.util import find_spec
 from pathlib import Path
 from unittest.mock import create_autospec
 
@@ -21,8 +22,7 @@ from kilocam.core.types.accelerators import (
 from kilocam.run.roles.analyst.worker import analysis_worker_command
 
 needs_plain_runtime = pytest.mark.skipif(
-    "OpenVINOExecutionProvider" in onnxruntime.get_available_providers(),
-    reason="the installed ONNX Runtime has the provider",
+    bool(find_spec("openvino")), reason="OpenVINO is installed"
 )
 
 
@@ -51,7 +51,7 @@ def test_worker_reports_a_missing_provider(kind: str, tmp_path: Path) -> None:
     }[kind]
     pool = AnalysisPool(with_accelerator(command, "openvino-gpu"), PoolOptions(workers=1))
 
-    with pytest.raises(ModelError, match="install onnxruntime-openvino") as caught:
+    with pytest.raises(ModelError, match="install openvino") as caught:
         asyncio.run(pool.__aenter__())
     assert "\n" not in str(caught.value)
 

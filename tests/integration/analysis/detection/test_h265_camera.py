@@ -33,7 +33,7 @@ def film(street: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
         options = {"preset": "ultrafast", "crf": "26", "x265-params": params}
         stream = out.add_stream("libx265", rate=Fraction(10), options=options)
         assert isinstance(stream, VideoStream)
-        stream.width, stream.height, stream.pix_fmt = 640, 360, "yuv420p"
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = 640, 360, "yuv420p"
         for number, picture in enumerate(pictures_of(street, 200, 60)):
             small = picture.reformat(640, 360, "yuv420p")
             small.pts, small.time_base = number, Fraction(1, 10)

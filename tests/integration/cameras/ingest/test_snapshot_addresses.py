@@ -37,7 +37,7 @@ class SteppedSession:
         self.failures: list[ConnectFailed] = []
         self.now_us = 0
 
-    async def open(self, url: str, pins: CertificatePins | None = None) -> "SteppedSession":
+    async def open(self, url: str, pins: CertificatePins | None = None) -> SteppedSession:
         connected = await open_camera(url, TcpDialler(), None, pins=pins)
         self.session = CameraSession(
             tenant=KEY.tenant,

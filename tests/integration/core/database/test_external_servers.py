@@ -1,14 +1,13 @@
 """External servers: behind a pooler, and with extensions in another schema."""
 
 import sys
-from typing import Any
+from typing import Any, override
 
 import asyncpg
 import pytest
 from testlib.clock import FakeClock
 from testlib.postgres import SECRETS, Installation, PostgresServer
 from tests.fakes.pooler import pooler
-from typing_extensions import override
 
 from kilocam.core.database import ADMIN, DatabaseUnavailable, LongTransactionCheck, bootstrap
 
@@ -46,7 +45,7 @@ async def test_pooler_in_transaction_mode_is_refused(
     url = installation.url(ADMIN)
     session: asyncpg.Connection[Any] = await asyncpg.connect(url)  # `Any`: its rows
 
-    async def shared(_: str) -> "asyncpg.Connection[Any]":
+    async def shared(_: str) -> asyncpg.Connection[Any]:
         return session
 
     monkeypatch.setattr(sys.modules[bootstrap.__module__], "_connect", shared)

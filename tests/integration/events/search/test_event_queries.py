@@ -247,7 +247,7 @@ async def test_change_feed_works_while_the_queue_is_frozen(env: EventsFixture) -
         came.set()
         await frozen.wait()
 
-    async def bell(_: str) -> AsyncGenerator[object, None]:
+    async def bell(_: str) -> AsyncGenerator[object]:
         yield None
         raise ConnectionError("the queue is frozen")
 

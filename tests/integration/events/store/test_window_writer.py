@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from datetime import UTC, datetime
-from typing import TypeVar, cast
+from typing import cast
 
 import pytest
 from testlib.clock import FakeClock
@@ -50,10 +50,9 @@ pytestmark = pytest.mark.asyncio
 ALL = EventFilter()
 
 
-_Window = TypeVar("_Window", SkippedWindow, WindowResult)
-
-
-def moved(window: _Window, start_us: int, camera: str = "gate") -> _Window:
+def moved[WindowT: (SkippedWindow, WindowResult)](
+    window: WindowT, start_us: int, camera: str = "gate"
+) -> WindowT:
     of = replace(window.window, camera=camera, start_us=start_us, end_us=start_us + 2 * S)
     return replace(window, window=of)
 

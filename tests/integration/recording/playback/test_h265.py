@@ -75,7 +75,7 @@ class StoredLiveSource:
     def __init__(self, camera: Recording) -> None:
         self._camera = camera
 
-    async def follow(self, _: CameraKey) -> AsyncGenerator[tuple[CameraSession, Piece], None]:
+    async def follow(self, _: CameraKey) -> AsyncGenerator[tuple[CameraSession, Piece]]:
         for piece in self._camera.pieces:
             yield self._camera.session, piece
             await asyncio.sleep(0)
@@ -154,7 +154,7 @@ async def test_view_combines_redaction_dewarping_and_low_bit_rate(
     def right(*_: object) -> list[tuple[float, float, float, float]]:
         return [(0.5, 0.0, 0.5, 1.0)]
 
-    async def first(live: AsyncGenerator[LiveMessage, None]) -> bytes:
+    async def first(live: AsyncGenerator[LiveMessage]) -> bytes:
         got = b""
         async with aclosing(live) as messages:
             async for message in messages:

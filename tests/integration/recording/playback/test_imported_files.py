@@ -121,7 +121,7 @@ def test_export_and_clip_equal_the_source(sample, tmp_path, name):
 def test_other_codecs_are_converted_the_same_each_time(sample, tmp_path, name):
     imported = Imported(tmp_path, source := sample(name))
     assert differences(decode_video(source), decode_video(imported.export())) == ["pictures"]
-    assert all(map(looks_like, greys(source), greys(imported.file)))
+    assert all(map(looks_like, greys(source), greys(imported.file), strict=False))
     assert imported.pieces == list(FilePieces(source, name, GATE, T0))
 
 

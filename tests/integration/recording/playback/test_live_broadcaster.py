@@ -43,7 +43,7 @@ class ManualLiveSource:
         for _ in range(count):
             self._allowed.release()
 
-    async def follow(self, key: CameraKey) -> AsyncGenerator[tuple[CameraSession, Piece], None]:
+    async def follow(self, key: CameraKey) -> AsyncGenerator[tuple[CameraSession, Piece]]:
         assert key == GATE
         self.followers += 1
         try:
@@ -212,7 +212,7 @@ async def test_live_video_of_another_codec_is_refused(tmp_path: Path, plain: Pla
 @pytest.mark.asyncio
 async def test_unreachable_recorder_is_an_error(plain: PlayableLog) -> None:
     class Broken:
-        async def follow(self, key: CameraKey) -> AsyncGenerator[tuple[CameraSession, Piece], None]:
+        async def follow(self, key: CameraKey) -> AsyncGenerator[tuple[CameraSession, Piece]]:
             raise ConnectionRefusedError(111, "Connection refused")
             yield pieces_of(plain, 4, 5)[0]
 

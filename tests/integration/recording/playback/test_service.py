@@ -48,7 +48,7 @@ class Clock:
 class SilentLiveSource:
     """A live source without footage."""
 
-    async def follow(self, key: CameraKey) -> AsyncGenerator[tuple[CameraSession, Piece], None]:
+    async def follow(self, key: CameraKey) -> AsyncGenerator[tuple[CameraSession, Piece]]:
         await asyncio.Event().wait()
         raise AssertionError(key)
         yield

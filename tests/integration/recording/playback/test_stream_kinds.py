@@ -58,7 +58,7 @@ def encoded(encoding, folder):
 def written(encoder, pixels, options, folder, transfer=None, name="film.mkv"):
     with av.open(str(folder / name), "w") as out:
         stream = out.add_stream(encoder, rate=FPS, options=options | {"g": str(FPS)})
-        stream.width, stream.height, stream.pix_fmt = WIDTH, HEIGHT, pixels
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = WIDTH, HEIGHT, pixels
         if transfer:
             context = stream.codec_context
             context.color_trc, context.color_primaries, context.colorspace = transfer, 9, 9

@@ -28,7 +28,7 @@ def large(tmp_path_factory: pytest.TempPathFactory) -> PlayableLog:
 def pictures(file: Path) -> tuple[tuple[int, int], list[tuple[float, int | None]], list[int]]:
     """Size of the pictures, their times and numbers, and which are key frames."""
     with av.open(str(file)) as container:
-        size = container.streams.video[0].width, container.streams.video[0].height
+        size = container.streams.video[0].cctx.width, container.streams.video[0].cctx.height
         keys = [n for n, frame in enumerate(container.decode(video=0)) if frame.key_frame]
     shown = numbers_in(file)
     return size, [(round(time - shown[0][0], 3), number) for time, number in shown], keys

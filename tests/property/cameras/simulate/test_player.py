@@ -35,7 +35,7 @@ class FakeClientSocket(ClientSocket):
         self.full = False
         self.arrived = 0
 
-    def send_block(self, data: "bytes | bytearray") -> bool:
+    def send_block(self, data: bytes | bytearray) -> bool:
         if self.full:
             return False
         self.data += data

@@ -45,7 +45,7 @@ class PolledCamera:
             waits.append(self._wait_us)
         return waits
 
-    def settle(self) -> "PolledCamera":
+    def settle(self) -> PolledCamera:
         self.play(140)
         return self
 

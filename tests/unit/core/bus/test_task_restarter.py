@@ -5,11 +5,10 @@ import itertools
 import json
 from collections.abc import AsyncGenerator, AsyncIterator, Callable
 from contextlib import asynccontextmanager
-from typing import cast
+from typing import cast, override
 
 import pytest
 from tests.fakes.listening import listening
-from typing_extensions import override
 
 from kilocam.core.bus import (
     Bus,
@@ -68,7 +67,7 @@ class MalformedAnswerServer:
         self.port = 0
 
     @asynccontextmanager
-    async def serving(self) -> AsyncIterator["MalformedAnswerServer"]:
+    async def serving(self) -> AsyncIterator[MalformedAnswerServer]:
         async with listening(self._serve) as self.port:
             yield self
 
@@ -135,7 +134,7 @@ class FailingKeyValueStore(KeyValueStore[LeaseValue]):
     @override
     async def watch(
         self, keys: str = ">"
-    ) -> AsyncGenerator[KeyValueChange[LeaseValue] | KeyValueSynced, None]:
+    ) -> AsyncGenerator[KeyValueChange[LeaseValue] | KeyValueSynced]:
         self.watches += 1
         if self.broken_watches:
             self.broken_watches -= 1
@@ -185,7 +184,7 @@ class SlowKeyValueStore(FailingKeyValueStore):
     @override
     async def watch(
         self, keys: str = ">"
-    ) -> AsyncGenerator[KeyValueChange[LeaseValue] | KeyValueSynced, None]:
+    ) -> AsyncGenerator[KeyValueChange[LeaseValue] | KeyValueSynced]:
         yield KeyValueSynced(anew=False)
         await self.joined.wait()
         for beat in itertools.count(1):

@@ -24,7 +24,7 @@ def write_file(path: Path, *, video: str | None = "mjpeg", audio: str | None = N
         if isinstance(sound, AudioStream):
             sound.codec_context.layout = "mono"
         if isinstance(pictures, VideoStream):
-            pictures.width, pictures.height, pictures.pix_fmt = 96, 64, "yuvj420p"
+            pictures.cctx.width, pictures.cctx.height, pictures.cctx.pix_fmt = 96, 64, "yuvj420p"
             for picture in draw_pattern(SPEC):
                 out.mux(pictures.encode(av.VideoFrame.from_ndarray(picture, format="rgb24")))
             out.mux(pictures.encode(None))
@@ -131,7 +131,7 @@ def write_h265(path: Path) -> Path:
         options = {"preset": "ultrafast", "x265-params": params}
         pictures = out.add_stream("libx265", rate=10, options=options)
         assert isinstance(pictures, VideoStream)
-        pictures.width, pictures.height, pictures.pix_fmt = 96, 64, "yuv420p"
+        pictures.cctx.width, pictures.cctx.height, pictures.cctx.pix_fmt = 96, 64, "yuv420p"
         for picture in draw_pattern(SPEC):
             out.mux(pictures.encode(av.VideoFrame.from_ndarray(picture, format="rgb24")))
         out.mux(pictures.encode(None))

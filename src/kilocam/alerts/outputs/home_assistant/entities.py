@@ -157,7 +157,7 @@ def parse_config(
     try:
         config = json.loads(payload)
         state = str(config.get("state_topic") or config.get("topic") or config["image_topic"])
-    except (ValueError, KeyError, AttributeError, RecursionError):
+    except ValueError, KeyError, AttributeError, RecursionError:
         return None
     if topic == HomeDevice(tenant).config_topic(AWAY, prefix):
         return "", AWAY

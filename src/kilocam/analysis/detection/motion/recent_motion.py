@@ -9,7 +9,6 @@ import math
 from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
@@ -38,7 +37,6 @@ UPSET_US = 10_000_000
 _MAX_STEP_US = 1_000_000
 """A picture stands for so much time at most, so that one passer-by makes no cell restless."""
 _NO_CELLS: Mask = np.zeros((HEIGHT, WIDTH), np.bool_)
-_Value = TypeVar("_Value", np.bool_, np.uint8)
 
 
 @dataclass(frozen=True)
@@ -120,7 +118,7 @@ def exposure_step(step: NDArray[np.int16]) -> int:
     return int(sample[sample.size // 2])
 
 
-def widen(cells: NDArray[_Value]) -> NDArray[_Value]:
+def widen[Value: (np.bool_, np.uint8)](cells: NDArray[Value]) -> NDArray[Value]:
     """For each cell, the largest value among it and its eight neighbours."""
     rows = cells.copy()
     np.maximum(rows[1:], cells[:-1], out=rows[1:])

@@ -25,13 +25,13 @@ class Tolerance(NamedTuple):
         """For each cell."""
         return levels > (np.float32(FACTOR) * self._like(levels) if self.cells else 0)
 
-    def raised(self, levels: Levels, at_us: int) -> "Tolerance":
+    def raised(self, levels: Levels, at_us: int) -> Tolerance:
         """With the levels of a picture in which nothing was found."""
         if not self.cells:
             return Tolerance(levels.tobytes(), at_us) if levels.any() else self
         return self._replace(cells=np.maximum(levels, self._like(levels)).tobytes())
 
-    def faded(self, at_us: int, least: float) -> "Tolerance":
+    def faded(self, at_us: int, least: float) -> Tolerance:
         """What is left at a time; nothing once no cell is above `least`."""
         if not self.cells or (elapsed_us := abs(at_us - self.faded_us)) < _FADE_EVERY_US:
             return self

@@ -35,7 +35,7 @@ class Course(NamedTuple):
         factor = 1 / max(1 - self.growth * seconds, 1 / MAX_FACTOR)
         return Step(self.across * seconds * factor, self.down * seconds * factor, factor)
 
-    def after(self, one: Box, other: Box, seconds: float, *, is_first: bool) -> "Course":
+    def after(self, one: Box, other: Box, seconds: float, *, is_first: bool) -> Course:
         """The course at the second of two boxes."""
         expected = self.step(seconds)
         seen = step_between(one, other, expected.factor)

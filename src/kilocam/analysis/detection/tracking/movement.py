@@ -60,7 +60,7 @@ class Movement:
     """Since when it has certainly not been at its place."""
 
     @classmethod
-    def begin(cls, found: Detection, scene: Scene | None, covers: Sequence[Box]) -> "Movement":
+    def begin(cls, found: Detection, scene: Scene | None, covers: Sequence[Box]) -> Movement:
         """Start with the first detection; `covers` are the boxes of what may hide it."""
         movement = cls(_place(found.box, scene), found.at_us, found.at_us)
         movement.is_usual = scene is not None and scene.background is None

@@ -143,7 +143,7 @@ class Scene:
         outline = np.minimum(*(abs(neighbour_steps(each, everywhere)) for each in (now, change)))
         return float(outline.max()) < BLURRED_SHARE * float(abs(change).max())
 
-    def compare(self, earlier: Place, covers: Sequence[Box] = ()) -> "PlaceChange":
+    def compare(self, earlier: Place, covers: Sequence[Box] = ()) -> PlaceChange:
         """Compare a place with this picture, without the cells under `covers`."""
         around = _around(earlier.box)
         now = self.grey[around].astype(np.float32)

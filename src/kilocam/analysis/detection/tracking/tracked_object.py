@@ -126,7 +126,7 @@ class TrackedObject:
     """The picture showed that it is gone; the track ends with the window."""
 
     @classmethod
-    def begin(cls, found: Detection) -> "TrackedObject":
+    def begin(cls, found: Detection) -> TrackedObject:
         """The track of a new object."""
         track = cls(
             kind=KIND_OF[found.label],
@@ -141,7 +141,7 @@ class TrackedObject:
         return track
 
     @classmethod
-    def adopt(cls, known: Contribution, at_us: int) -> "TrackedObject":
+    def adopt(cls, known: Contribution, at_us: int) -> TrackedObject:
         """The track of an event that another analysis saw, as it was nearest to a time."""
         nearest, *others = sorted(known.boxes, key=lambda each: abs(each.at_us - at_us))
         near = [each for each in others if abs(each.at_us - nearest.at_us) <= MATCH_HORIZON_US]
@@ -247,7 +247,7 @@ class TrackedObject:
             return self.sightings[-1].score >= PARKED_SCORE
         return self.kind == UNKNOWN or self.evidence.is_enough(self.kind)
 
-    def may_replace(self, other: "TrackedObject") -> bool:
+    def may_replace(self, other: TrackedObject) -> bool:
         """Whether the other track is the event of this object, from before it had a name."""
         return (
             other.is_unnamed
@@ -258,12 +258,12 @@ class TrackedObject:
             and covered_share(other.predicted(self.at_us), self.box) >= SAME_THING
         )
 
-    def is_doubtful_twin(self, other: "TrackedObject") -> bool:
+    def is_doubtful_twin(self, other: TrackedObject) -> bool:
         """Whether it has no event, and shows the object of another analysis's track."""
         is_same_kind = self.kind == other.kind and not self.event_id
         return is_same_kind and covered_share(other.predicted(self.at_us), self.box) >= SAME_THING
 
-    def take_event(self, other: "TrackedObject") -> None:
+    def take_event(self, other: TrackedObject) -> None:
         """Continue the event of another track."""
         self.event_id, self.opened_us = other.event_id, other.opened_us
         if self.movement and other.is_unnamed:  # it has travelled before it had a name
@@ -336,7 +336,7 @@ class TrackedObject:
         self.add_sighting(found)
         self.last_found = original
 
-    def miss(self, at_us: int, seen: Mapping[str, "TrackedObject"]) -> None:
+    def miss(self, at_us: int, seen: Mapping[str, TrackedObject]) -> None:
         """Note a picture without it; `seen` are the tracks that it shows, by event."""
         if not self.missed_us and self.event_id and self.kind not in THING_KINDS:
             box = self.predicted(at_us)
@@ -350,7 +350,7 @@ class TrackedObject:
             self.covered_us = at_us
         self.missed_us = max(0, at_us - self.at_us)
 
-    def follow(self, newer: "TrackedObject") -> None:
+    def follow(self, newer: TrackedObject) -> None:
         """Take the position at which another analysis has seen this object since."""
         self.course = _course(self, newer)
         if iou(self.anchor, newer.box) < STILL_OVERLAP:

@@ -10,8 +10,7 @@ import logging
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-
-from typing_extensions import override
+from typing import override
 
 from kilocam.analysis.enrichments.audio.camera_queue import (
     AudioQueue,

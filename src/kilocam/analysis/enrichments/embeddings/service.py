@@ -2,9 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Protocol
-
-from typing_extensions import override
+from typing import Protocol, override
 
 from kilocam.analysis.enrichments.best_pictures import BestPicture, BestPictureService
 from kilocam.analysis.enrichments.embeddings.types import ObjectEmbeddingTask

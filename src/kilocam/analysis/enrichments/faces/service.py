@@ -3,9 +3,7 @@
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Protocol
-
-from typing_extensions import override
+from typing import Protocol, override
 
 from kilocam.analysis.enrichments.declaration import (
     TIMEOUT_S,

@@ -10,9 +10,7 @@ requests expire. All outcomes are counted.
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any
-
-from typing_extensions import override
+from typing import Any, override
 
 from kilocam.analysis.detection.motion.motion_detection import Grey
 from kilocam.analysis.enrichments.ocr.camera_clock import CameraClocks

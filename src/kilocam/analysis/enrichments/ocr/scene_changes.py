@@ -52,7 +52,7 @@ def has_other_light(before: Grey | None, now: Grey | None) -> bool:
 def _difference(before: Grey, now: Grey, region: Box) -> _Levels:
     difference = now.astype(np.int16) - before
     difference -= np.int16(np.median(difference[::2, ::2]))
-    return difference[box_slices(region, WIDTH, HEIGHT)]
+    return np.asarray(difference[box_slices(region, WIDTH, HEIGHT)], np.int16)
 
 
 @dataclass(slots=True)

@@ -3,9 +3,7 @@
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from typing import Any, Protocol
-
-from typing_extensions import override
+from typing import Any, Protocol, override
 
 from kilocam.analysis.enrichments.declaration import (
     PICTURE_US,

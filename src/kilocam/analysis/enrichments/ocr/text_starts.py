@@ -30,7 +30,7 @@ class StartSearch:
     @classmethod
     def begin(
         cls, contributions: tuple[Contribution, ...], absent_us: int, present_us: int
-    ) -> "StartSearch":
+    ) -> StartSearch:
         """A search for the texts whose events these contributions open."""
         return cls(
             contributions=contributions,
@@ -49,7 +49,7 @@ class StartSearch:
         """Whether no picture is left to read."""
         return not self.texts or self.next_us >= self.present_us
 
-    def narrow(self, outcome: OcrOutcome) -> "StartSearch":
+    def narrow(self, outcome: OcrOutcome) -> StartSearch:
         """The search after reading the picture at `next_us`."""
         found = extend_texts(self.texts, outcome)
         if not found:

@@ -3,9 +3,7 @@
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any, Protocol
-
-from typing_extensions import override
+from typing import Any, Protocol, override
 
 from kilocam.analysis.detection.corrections import CameraCorrections
 from kilocam.analysis.enrichments.declaration import (

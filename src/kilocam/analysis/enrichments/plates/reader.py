@@ -66,20 +66,20 @@ class _Row:
     def height(self) -> float:
         return math.dist(self.corners[0], self.corners[3])
 
-    def offset_of(self, other: "_Row") -> tuple[float, float]:
+    def offset_of(self, other: _Row) -> tuple[float, float]:
         """From its middle to that of another row: along its text, and downwards."""
         x, y = other.corners.mean(axis=0) - self.corners.mean(axis=0)
         along_x, along_y = (self.corners[1] - self.corners[0]) / max(self.width, 1.0)
         return float(x * along_x + y * along_y), float(y * along_x - x * along_y)
 
-    def resized(self, wider: float, taller: float) -> "_Row":
+    def resized(self, wider: float, taller: float) -> _Row:
         """With margins at its sides, and above and below, as shares of its height."""
         along = (self.corners[1] - self.corners[0]) * wider * self.height / self.width
         down = (self.corners[3] - self.corners[0]) * taller
         shifts = [-along - down, along - down, along + down, down - along]
         return _Row((self.corners + shifts).astype(np.float32))
 
-    def joined_with(self, lower: "_Row") -> "_Row":
+    def joined_with(self, lower: _Row) -> _Row:
         """The rectangle around it and a row below it."""
         axes = self.corners[[1, 3]] - self.corners[0]
         points = np.vstack([self.corners, lower.corners]) - self.corners[0]
@@ -88,17 +88,17 @@ class _Row:
         corners = np.array([(left, top), (right, top), (right, bottom), (left, bottom)])
         return _Row((self.corners[0] + corners @ axes).astype(np.float32))
 
-    def is_as_tall_as(self, other: "_Row") -> bool:
+    def is_as_tall_as(self, other: _Row) -> bool:
         return min(self.height, other.height) > 0.7 * max(self.height, other.height)
 
-    def continues_with(self, other: "_Row") -> bool:
+    def continues_with(self, other: _Row) -> bool:
         """Whether another row follows after a gap, as after an emblem in the plate."""
         along, down = self.offset_of(other)
         gap = along - (self.width + other.width) / 2
         is_level = abs(down) < 0.4 * self.height and self.is_as_tall_as(other)
         return is_level and along > 0 and gap < 0.8 * self.height
 
-    def is_above(self, other: "_Row") -> bool:
+    def is_above(self, other: _Row) -> bool:
         """Whether both may be the rows of one plate."""
         along, down = self.offset_of(other)
         is_near = 0.4 * self.height < down < 1.4 * self.height
@@ -153,7 +153,7 @@ class PlateReader:
 
         def is_readable(row: _Row) -> bool:
             left, right = row.corners[:, 0].min(), row.corners[:, 0].max()
-            is_whole = left > _CUT_PIXELS and right < pixels.shape[1] - _CUT_PIXELS
+            is_whole = bool(left > _CUT_PIXELS and right < pixels.shape[1] - _CUT_PIXELS)
             return is_whole and not any(overlaps(mask, box_of(row)) for mask in masks)
 
         doubtful = None

@@ -6,9 +6,7 @@ pictures.
 
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Protocol
-
-from typing_extensions import override
+from typing import Protocol, override
 
 from kilocam.analysis.enrichments.declaration import EnrichmentService, Failure
 from kilocam.analysis.enrichments.plates.queue import PlateQueue, Vehicle

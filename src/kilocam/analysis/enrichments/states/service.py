@@ -4,8 +4,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
-
-from typing_extensions import override
+from typing import override
 
 from kilocam.analysis.enrichments.declaration import EnrichmentService, Failure
 from kilocam.analysis.enrichments.lasting_changes.detector import LastingChangeDetector
@@ -65,7 +64,7 @@ class _FollowedBox:
     read_us: int = 0
     """Earlier watches have read the recordings up to this time."""
 
-    def after_pause(self) -> "_FollowedBox":
+    def after_pause(self) -> _FollowedBox:
         read_us = max(self.read_us, (self.caught_up_us or 0) - _CATCH_UP_STEP_US)
         watch = BoxWatch(self.key, self.watch.box)
         return _FollowedBox(self.key, watch, self.reader, read_us=read_us)

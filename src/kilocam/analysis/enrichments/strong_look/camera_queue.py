@@ -3,8 +3,7 @@
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
-
-from typing_extensions import override
+from typing import override
 
 from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion
 from kilocam.analysis.enrichments.work_queue import WorkQueue

@@ -2,9 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
-from typing import Any
-
-from typing_extensions import override
+from typing import Any, override
 
 from kilocam.analysis.enrichments.best_pictures import BestPicture, BestPictureService
 from kilocam.analysis.enrichments.tags.engine import TaggerOptions, TagTask

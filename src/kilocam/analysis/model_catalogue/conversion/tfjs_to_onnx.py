@@ -36,7 +36,7 @@ class GraphModel:
     weights: Mapping[str, Array]
 
     @classmethod
-    def load(cls, model_json: Path) -> "GraphModel":
+    def load(cls, model_json: Path) -> GraphModel:
         """Read `model.json` and the shards beside it."""
         model = json.loads(model_json.read_text())
         weights: dict[str, Array] = {}
@@ -69,7 +69,7 @@ class Conv:
     group: int
     padding: str
 
-    def scaled(self, factor: Array) -> "Conv":
+    def scaled(self, factor: Array) -> Conv:
         """The convolution with each output channel multiplied by `factor`."""
         return replace(
             self,
@@ -77,7 +77,7 @@ class Conv:
             bias=self.bias * factor.reshape(-1),
         )
 
-    def shifted(self, offset: Array) -> "Conv":
+    def shifted(self, offset: Array) -> Conv:
         """The convolution with `offset` added to each output channel."""
         return replace(self, bias=self.bias + offset.reshape(-1))
 

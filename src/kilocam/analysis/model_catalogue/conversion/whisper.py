@@ -5,7 +5,7 @@ import shutil
 from collections.abc import Sequence
 from itertools import count
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 from ctranslate2.specs import WhisperSpec  # type: ignore[import-untyped] # it ships no types
@@ -14,7 +14,7 @@ from kilocam.analysis.model_catalogue.conversion.layout import ModelLayout
 from kilocam.analysis.model_catalogue.conversion.safetensors_file import SafetensorsFile
 from kilocam.analysis.models.manifest import SPEECH_RUNTIME
 
-_Spec: TypeAlias = Any
+type _Spec = Any
 """A layer of CTranslate2's model specification, which has no types."""
 _HEAD_WIDTH = 64
 """The same in all sizes of Whisper."""

@@ -17,11 +17,10 @@ from dataclasses import dataclass
 from functools import cache, partial
 from http import HTTPStatus
 from pathlib import Path
-from typing import IO, cast
+from typing import IO, cast, override
 from urllib.parse import unquote, urlsplit
 
 import certifi
-from typing_extensions import override
 
 from kilocam import __version__
 from kilocam.analysis.errors import DownloadError

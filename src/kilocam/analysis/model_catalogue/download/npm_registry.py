@@ -89,5 +89,5 @@ def _authorization(settings: Mapping[str, str], registry: str) -> str:
 def _read_text(name: str) -> str:
     try:
         return Path(name).expanduser().read_text(errors="replace") if name else ""
-    except (OSError, RuntimeError, ValueError):  # RuntimeError: the user has no home
+    except OSError, RuntimeError, ValueError:  # RuntimeError: the user has no home
         return ""

@@ -31,7 +31,7 @@ from kilocam.ask import (
 from kilocam.ask.caller_data import CallerData, RequestRules
 from kilocam.ask.plan import TEXT_CLASSES
 from kilocam.ask.public_results import MAX_TURNS, Statement, ToolResult, Turn
-from kilocam.ask.reads.local_reads import Answer, CallerReads, LocalReads, ReadPurpose, UseReads
+from kilocam.ask.reads.local_reads import CallerReads, LocalReads, ReadPurpose, UseReads
 from kilocam.ask.tools import ToolOutput
 from kilocam.ask.types import SummarySection
 from kilocam.core import format_time
@@ -264,7 +264,7 @@ class AskEndpoints(EndpointSet):
         with self._own_questions.hold(_name(caller)), self._questions.hold():
             return _out(given, await self._reply(caller, given, zone, steps.append), steps, zone)
 
-    async def stream(self, caller: Caller, given: AskIn) -> AsyncGenerator[tuple[str, str], None]:
+    async def stream(self, caller: Caller, given: AskIn) -> AsyncGenerator[tuple[str, str]]:
         """Server-sent events: each `step`, then the `answer` or the `problem`; names and JSON."""
         with self._own_questions.hold(_name(caller)), self._questions.hold():
             queue: asyncio.Queue[Step | None] = asyncio.Queue()  # a question has few steps
@@ -362,7 +362,7 @@ class AskEndpoints(EndpointSet):
 
         return await self._inquire(caller, given.question, answer)
 
-    async def _inquire(self, caller: Caller, text: str, use: UseReads[Answer]) -> Answer:
+    async def _inquire[Answer](self, caller: Caller, text: str, use: UseReads[Answer]) -> Answer:
         try:
             return await self._reads.run(caller, use, ReadPurpose("ask", text))
         except ToolRefused as error:

@@ -372,8 +372,10 @@ def _camera_out(
         url=redact_urls_for(caller, camera.url),
         detect_url=redact_urls_for(caller, camera.detect_url),
         transport=camera.transport,
-        **camera.options.model_dump()
-        | {"onvif_url": redact_urls_for(caller, camera.options.onvif_url)},
+        **{
+            **camera.options.model_dump(),
+            "onvif_url": redact_urls_for(caller, camera.options.onvif_url),
+        },
         keep=None if camera.keep_us is None else format_duration(camera.keep_us),
         enabled=camera.enabled,
         weight=camera.weight,

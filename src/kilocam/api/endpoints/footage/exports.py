@@ -39,7 +39,7 @@ class ExportEndpoints(EndpointSet):
 
 def stored_answer(
     file: StoredFile,
-    read: Callable[[int, int], AsyncGenerator[bytes, None]],
+    read: Callable[[int, int], AsyncGenerator[bytes]],
     headers: dict[str, str],
 ) -> BinaryAnswer:
     """An MP4 file with byte ranges; its length and tag let browsers resume a download."""

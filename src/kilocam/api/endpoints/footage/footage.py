@@ -4,7 +4,7 @@ import re
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import aclosing, asynccontextmanager
 from datetime import UTC, datetime, tzinfo
-from typing import Annotated, TypeVar
+from typing import Annotated
 
 from pydantic import Field
 
@@ -130,8 +130,7 @@ class FootageOut(ApiModel):
     ]
 
 
-_In = TypeVar("_In", bound=ClipIn | TimelapseIn)
-_Guard = Callable[[AsyncGenerator[bytes, None]], AsyncGenerator[bytes, None]]
+_Guard = Callable[[AsyncGenerator[bytes]], AsyncGenerator[bytes]]
 
 
 class FootageEndpoints(EndpointSet):
@@ -241,9 +240,9 @@ class FootageEndpoints(EndpointSet):
         headers = {"Kilocam-Taken": format_time(picture.taken_us), **caching}
         return BinaryAnswer(content_type="image/jpeg", body=picture.data, headers=headers)
 
-    def _starter(
-        self, name: str, takes: type[_In], call: Callable[[Caller, _In], Awaitable[ExportAnswer]]
-    ) -> Callable[[Caller, _In], Awaitable[OperationStatus]] | None:
+    def _starter[In: ClipIn | TimelapseIn](
+        self, name: str, takes: type[In], call: Callable[[Caller, In], Awaitable[ExportAnswer]]
+    ) -> Callable[[Caller, In], Awaitable[OperationStatus]] | None:
         if self._exports is None:
             return None
         return self._exports.starter(name, takes, call, self._prepare_export)
@@ -359,7 +358,7 @@ class FootageEndpoints(EndpointSet):
         """Ends a download when its masks change, or when some of its time is erased."""
         check = self._playback.erasure_check(key, given.start, given.end)
 
-        async def guard(chunks: AsyncGenerator[bytes, None]) -> AsyncGenerator[bytes, None]:
+        async def guard(chunks: AsyncGenerator[bytes]) -> AsyncGenerator[bytes]:
             async with aclosing(while_masks_hold(self._cameras, caller, key, view, chunks)) as held:
                 async for chunk in held:
                     check()
@@ -374,7 +373,7 @@ class FootageEndpoints(EndpointSet):
         """Add the gaps of the range to errors about missing footage."""
         try:
             yield
-        except (Busy, NoPicture, NotPlayable):
+        except Busy, NoPicture, NotPlayable:
             raise
         except NoFootage as error:
             raise _no_footage(caller, str(error), [error.gap]) from None

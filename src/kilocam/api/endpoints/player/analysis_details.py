@@ -175,4 +175,4 @@ def _picture_out(picture: AnalysedPicture, removed: set[str]) -> AnalysedPicture
 
 def _box_out(box: JudgedBox, removed: set[str]) -> JudgedBoxOut:
     changes = {"verdict": REMOVED, "event_id": ""} if box.event_id in removed else {}
-    return JudgedBoxOut(**box._asdict() | changes)
+    return JudgedBoxOut(**{**box._asdict(), **changes})

@@ -137,9 +137,7 @@ class OperationStateEndpoints(EndpointSet):
         self._worker.wake()
         return await self._describe(record)
 
-    async def follow(
-        self, caller: Caller, given: OneOperation
-    ) -> AsyncGenerator[tuple[str, str], None]:
+    async def follow(self, caller: Caller, given: OneOperation) -> AsyncGenerator[tuple[str, str]]:
         """Each new state, as the event `operation`."""
         record = await self._find(caller, given.id)
         clock = asyncio.get_running_loop().time

@@ -187,7 +187,7 @@ class SettingsEndpoints(EndpointSet):
 
     async def _test_stepwise(
         self, caller: Caller, given: SettingsTrial
-    ) -> AsyncGenerator[tuple[str, str], None]:
+    ) -> AsyncGenerator[tuple[str, str]]:
         """Keepalives begin with the first event, and a language model may take minutes."""
         caller.need_installation("settings")
         await asyncio.to_thread(self.editor.stored.preview, given.changes.by_key())

@@ -40,7 +40,7 @@ class CertificatePins:
         path = self._folder / _file_name(address)
         try:
             return (await asyncio.to_thread(path.read_text, errors="replace")).strip()
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             return ""
         except OSError as error:
             text = f"the pinned certificate {path} cannot be read ({error.strerror}); repair it"

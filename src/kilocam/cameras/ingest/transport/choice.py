@@ -1,13 +1,11 @@
 """The order in which the transports of a camera are tried, and what earlier sessions showed."""
 
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
 
 from kilocam.cameras.ingest.errors import ConnectFailed, NotRtsp, TransportRefused
 from kilocam.core import GapCause
 from kilocam.core.types.camera_options import Transport
 
-_Result = TypeVar("_Result")
 _TUNNELS: tuple[Transport, ...] = ("http", "websocket")
 _ORDERS: dict[Transport, tuple[Transport, ...]] = {
     "auto": ("tcp", "udp", *_TUNNELS),  # TCP loses nothing
@@ -29,13 +27,13 @@ class TransportChoice:
         self.end_stale_session: Callable[[], Awaitable[None]] | None = None
         """Ends the last session at the camera, if it may still run there (quirk 10)."""
 
-    async def connect(
+    async def connect[Result](
         self,
-        attempt: Callable[[Transport], Awaitable[_Result]],
+        attempt: Callable[[Transport], Awaitable[Result]],
         *,
         has_port: bool,
         allows_udp: bool,
-    ) -> _Result:
+    ) -> Result:
         """Try the transports in turn, as long as a failure is one of the transport.
 
         Args:

@@ -7,7 +7,6 @@ So sessions read all transports alike and at intervals, and plain TCP needs no l
 import asyncio
 import errno
 import socket
-from typing import TypeAlias
 
 _WRITE_WAIT_S = 0.01
 _READS_AT_ONCE = 4
@@ -16,7 +15,7 @@ _READS_AT_ONCE = 4
 class Layer:
     """Converts the bytes of the link below it."""
 
-    def __init__(self, below: "Link") -> None:
+    def __init__(self, below: Link) -> None:
         self._below = below
         self._ready = b""
         """Decoded data that the caller has not read yet."""
@@ -108,7 +107,7 @@ class Layer:
         self._below.close()
 
 
-Link: TypeAlias = socket.socket | Layer
+type Link = socket.socket | Layer
 
 
 def tcp_socket(link: Link) -> socket.socket:

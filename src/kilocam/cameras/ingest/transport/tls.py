@@ -20,8 +20,6 @@ from kilocam.core.errors import undo_on_error
 log = logging.getLogger(__name__)
 
 _RECORD_BYTES = 16_384
-_LEGACY_SERVER_CONNECT = 0x4
-"""OpenSSL's option for servers without RFC 5746; Python names it from 3.12 on."""
 
 
 class TlsLink(Layer):
@@ -86,7 +84,7 @@ def _context(authorities: ssl.DefaultVerifyPaths | None) -> ssl.SSLContext:
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
         # Older cameras have only RSA key exchange, and keys of 1024 bits.
         context.set_ciphers("HIGH:!aNULL:!PSK:!SRP:@SECLEVEL=1")
-        context.options |= _LEGACY_SERVER_CONNECT
+        context.options |= ssl.OP_LEGACY_SERVER_CONNECT
     else:
         context.load_default_certs()
     return context
@@ -137,7 +135,7 @@ async def _try_authorities(
     context = await asyncio.to_thread(_context, ssl.get_default_verify_paths())
     try:
         return await _negotiate(dial, address[0], context)
-    except (ssl.SSLError, ConnectionResetError):
+    except ssl.SSLError, ConnectionResetError:
         return None
 
 

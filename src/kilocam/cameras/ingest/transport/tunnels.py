@@ -103,7 +103,7 @@ class HttpTunnel(Layer):
 class WebSocketTunnel(Layer):
     """A WebSocket whose messages carry the byte stream; their borders mean nothing."""
 
-    def __init__(self, below: Link, protocol: "ClientProtocol", rest: bytes) -> None:
+    def __init__(self, below: Link, protocol: ClientProtocol, rest: bytes) -> None:
         super().__init__(below)
         self._protocol = protocol
         self._ready = self._decode(memoryview(rest))

@@ -259,5 +259,5 @@ def _dropped(udp: socket.socket) -> int:
     """Datagrams for which the kernel had no room; 0 where it does not tell."""
     try:
         return int(_MEMINFO.unpack(udp.getsockopt(socket.SOL_SOCKET, _SO_MEMINFO, 36))[0])
-    except (OSError, struct.error):
+    except OSError, struct.error:
         return 0

@@ -54,7 +54,7 @@ class Seam:
         return self.card_us - self.wall_us
 
     @classmethod
-    def by_clock(cls, wall_us: int, offset_us: int) -> "Seam":
+    def by_clock(cls, wall_us: int, offset_us: int) -> Seam:
         """A seam without a common picture."""
         return cls(wall_us=wall_us, card_us=wall_us + offset_us, sound_us=wall_us + offset_us)
 

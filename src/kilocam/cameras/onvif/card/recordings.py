@@ -41,7 +41,7 @@ async def find_recordings(device: OnvifDevice) -> list[CardRecording]:
     if "search" in device.features:
         try:
             return await _search(device)
-        except (OnvifFaultError, OnvifAnswerError):
+        except OnvifFaultError, OnvifAnswerError:
             if "recording" not in device.features:
                 raise
     response = await device.call_xml("recording", "GetRecordings")
@@ -80,7 +80,7 @@ def _read_time_us(text: str) -> int | None:
     try:
         moment = datetime.fromisoformat(text)
         return round(moment.replace(tzinfo=moment.tzinfo or UTC).timestamp() * 1e6)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
 
 

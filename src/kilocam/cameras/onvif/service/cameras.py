@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 from kilocam.cameras.exchange.assignment_file import AssignedCamera, share_places
 from kilocam.cameras.exchange.device_report_exchange import DeviceReportSender
@@ -226,7 +226,7 @@ class OnvifCamera:
         self.services.reports.update(self._report)
 
 
-CameraTask: TypeAlias = Callable[[OnvifCamera], Awaitable[None]]
+type CameraTask = Callable[[OnvifCamera], Awaitable[None]]
 """Further work for each camera, paused ones too. It is started again if it raises."""
 
 

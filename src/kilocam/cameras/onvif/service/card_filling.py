@@ -95,7 +95,7 @@ class CardFilling:
         finally:
             del self.ledgers[key]
 
-    async def _run(self, camera: OnvifCamera, filler: GapFiller, store: "_LedgerStore") -> None:
+    async def _run(self, camera: OnvifCamera, filler: GapFiller, store: _LedgerStore) -> None:
         await store.save()
         while not await filler.has_card():
             await store.save()

@@ -24,7 +24,7 @@ class Setting:
 
     value: object
     path: _Path = ()
-    default: "Setting | None" = None
+    default: Setting | None = None
     """The same key at the top of the file, from which a camera inherits."""
     used: dict[_Path, bool] = field(default_factory=dict)
     """Of the whole file. True: the value was used. False: something in it was looked up."""
@@ -32,20 +32,20 @@ class Setting:
     def __str__(self) -> str:
         return ".".join(self.path)
 
-    def __getitem__(self, key: str) -> "Setting":
+    def __getitem__(self, key: str) -> Setting:
         default = None if self.default is None else self.default[key]
         return Setting(self._children().get(key), (*self.path, key), default, self.used)
 
     @property
-    def effective(self) -> "Setting":
+    def effective(self) -> Setting:
         """Itself, or its default if it has no value."""
         return self.default if self.value is None and self.default is not None else self
 
-    def over(self, default: "Setting") -> "Setting":
+    def over(self, default: Setting) -> Setting:
         """The same key, inheriting from another one."""
         return replace(self, default=default)
 
-    def items(self) -> dict[str, "Setting"]:
+    def items(self) -> dict[str, Setting]:
         """The entries of a table or a list."""
         inherited = self.default.items() if self.default is not None else {}
         return {key: self[key] for key in (*self._children(), *inherited)}

@@ -93,7 +93,7 @@ def _read_probe(data: bytes) -> str:
         return ""
     try:
         root = ElementTree.fromstring(data)  # noqa: S314 - it has no entities
-    except (ElementTree.ParseError, LookupError, ValueError):
+    except ElementTree.ParseError, LookupError, ValueError:
         return ""
     probe = root.find(f".//{{{_DISCOVERY}}}Probe")
     if probe is None:

@@ -47,7 +47,7 @@ class DeviceLogin:
         """Whether the Authorization header is right (RFC 7616 section 3.4.1)."""
         try:
             fields = parse_keqv_list(parse_http_list(authorization.removeprefix("Digest ")))
-        except (ValueError, IndexError):
+        except ValueError, IndexError:
             return False
         expected = _md5(
             _md5(self.user, _REALM, self.password),

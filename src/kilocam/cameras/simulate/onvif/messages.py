@@ -3,7 +3,6 @@
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import TypeAlias
 from xml.etree import ElementTree
 from xml.sax.saxutils import escape
 
@@ -73,7 +72,7 @@ class SoapRequest:
         return self.body.findtext(f".//{{*}}{name}", "").strip()
 
 
-OperationHandler: TypeAlias = Callable[[SoapRequest], str | Awaitable[str]]
+type OperationHandler = Callable[[SoapRequest], str | Awaitable[str]]
 """Returns the content of the response element."""
 
 

@@ -63,7 +63,7 @@ def _make(folder: Path) -> None:
 
 
 @asynccontextmanager
-async def _running(engine: EmbeddedPostgres, log: Path) -> AsyncIterator["subprocess.Popen[bytes]"]:
+async def _running(engine: EmbeddedPostgres, log: Path) -> AsyncIterator[subprocess.Popen[bytes]]:
     command = await asyncio.to_thread(engine.prepare, log)
     with log.open("ab") as output:
         process = subprocess.Popen(  # noqa: ASYNC220 - returns at once
@@ -83,7 +83,7 @@ async def _running(engine: EmbeddedPostgres, log: Path) -> AsyncIterator["subpro
         await asyncio.to_thread(process.wait, 60)
 
 
-async def _serving(engine: EmbeddedPostgres, process: "subprocess.Popen[bytes]", log: Path) -> None:
+async def _serving(engine: EmbeddedPostgres, process: subprocess.Popen[bytes], log: Path) -> None:
     async with progress_timeout(ProgressDeadline.of_start(process.pid, _START_S)):
         while process.poll() is None:
             with suppress(DatabaseUnavailable):

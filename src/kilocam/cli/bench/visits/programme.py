@@ -82,7 +82,7 @@ class CutFilm:
         video = replace(self.track, samples=tuple(samples), duration=now)
         return MediaFile(name="film", video=video, audio=None), starts_s
 
-    def uncut(self) -> "CutFilm":
+    def uncut(self) -> CutFilm:
         """The film as it is: one take, with each visit at its time in the file."""
         track, visits = self.track, []
         first = next(number for number, sample in enumerate(track.samples) if sample.key)
@@ -119,7 +119,7 @@ class Programme:
     @classmethod
     def compose(
         cls, films: Sequence[CutFilm], pace: Pace, sub_streams: Sequence[CutFilm] = ()
-    ) -> "Programme":
+    ) -> Programme:
         """Let the films take turns; `sub_streams` are the same films with smaller pictures."""
         due_s = plan_takes([film.take_lengths_s for film in films], pace)
         footage_s = _last_end_s(films, due_s) + pace.tail_s + _SPARE_S

@@ -208,7 +208,7 @@ def running_server() -> Iterator[BenchServer]:
             yield server
 
 
-def _find_server(running: "subprocess.Popen[bytes]", data: DataDir) -> BenchServer | None:
+def _find_server(running: subprocess.Popen[bytes], data: DataDir) -> BenchServer | None:
     if running.poll() is not None:
         raise ChildProcessError("kilocam up has ended")
     with suppress(OSError, ApiError):

@@ -115,7 +115,7 @@ def chart_hours(
         has_rule = counted_since < end_us
         expected = has_rule & ((recorded_since < end_us) | (day.recorded[:, n] > 0))
         shares = day.analysed[:, n] * _share_after(counted_since, start_us, min(end_us, now_us))
-        analysed = float(shares.sum() / max(expected.sum(), 1))
+        analysed = float(shares.sum()) / max(float(expected.sum()), 1)
         parts = {name: many for name, many in day.parts[n].items() if name != UNCOUNTED}
         count = sum(parts.values())
         state: HourState = "complete" if analysed >= _COMPLETE_SHARE else "partial"

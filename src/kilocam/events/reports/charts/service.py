@@ -260,7 +260,7 @@ def _count_tracks(
     cells = np.zeros((ROWS, COLUMNS), np.int64)
     for track in filter(None, tracks):
         x, y = (np.clip(np.array(track), 0, 0.9999) * (COLUMNS, ROWS)).T
-        walked = np.append(0, np.cumsum(np.hypot(np.diff(x), np.diff(y))))
+        walked = np.append([0.0], np.cumsum(np.hypot(np.diff(x), np.diff(y))))
         steps = np.linspace(0, walked[-1], int(walked[-1] * _STEPS_A_CELL) + 2)
         # An index that occurs several times is raised once.
         cells[np.interp(steps, walked, y).astype(int), np.interp(steps, walked, x).astype(int)] += 1

@@ -134,7 +134,7 @@ class DigestService:
         self._zone = zone
         self._clock = clock or SystemClock()
 
-    def in_zone(self, zone: tzinfo) -> "DigestService":
+    def in_zone(self, zone: tzinfo) -> DigestService:
         """A service whose days are those of another time zone."""
         return DigestService(self._database, zone, self._clock)
 

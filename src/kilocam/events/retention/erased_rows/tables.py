@@ -118,5 +118,5 @@ def _tells_of(erasure: Erasure, body: bytes) -> bool:
             change["kind"] != ChangeKind.WITHDRAWN
             and any(erasure.start_us <= each < erasure.end_us for each in moments)
         )
-    except (ValueError, KeyError, TypeError, RecursionError):
+    except ValueError, KeyError, TypeError, RecursionError:
         return True

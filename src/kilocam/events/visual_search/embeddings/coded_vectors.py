@@ -55,8 +55,10 @@ class CodedVectors:
         multiply = COMPILED.multiply_codes if COMPILED else multiply_codes
         whole = np.rint(weights / unit).astype(np.int16)
         found = multiply(self._codes, whole.tobytes(), rows.astype(np.uint32).tobytes())
-        products = np.frombuffer(found, np.int32).astype(np.float32)
-        return products * np.float32(unit) + np.float32(vector @ self._lowest)
+        products: NDArray[np.float32] = np.frombuffer(found, np.int32).astype(np.float32)
+        products *= np.float32(unit)
+        products += np.float32(vector @ self._lowest)
+        return products
 
 
 def multiply_codes(codes: bytes, weights: bytes, rows: bytes, /) -> bytes:

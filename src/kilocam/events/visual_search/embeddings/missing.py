@@ -104,7 +104,7 @@ class MissingEmbeddingFinder:
         return MissingEmbeddings(newest=found, count=min(count, MAX_COUNTED), is_whole=is_whole)
 
     async def _of_past_day(
-        self, query: "_DayQuery", day_us: int
+        self, query: _DayQuery, day_us: int
     ) -> Sequence[EventWithoutEmbedding] | None:
         """All that a day lacked when it was last read; None if it is not over, or lacks many."""
         over_us = self._clock.wall_us() - day_us - DAY_US

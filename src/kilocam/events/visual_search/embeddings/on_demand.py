@@ -248,7 +248,7 @@ class OnDemandEmbeddings:
                     vector=outcome.vector,
                 )
             )
-        except (EventsNotFound, ResultRejected):
+        except EventsNotFound, ResultRejected:
             return False
         return True
 

@@ -69,9 +69,9 @@ class PermittedPictures:
     """The pictures of events, as one caller may see them."""
 
     tenant: str
-    crop: Callable[[Event], Awaitable["ObjectCrop"]]
+    crop: Callable[[Event], Awaitable[ObjectCrop]]
     """Cuts an event's object out of its best picture; raises `KilocamError` or `OSError`."""
-    scene: Callable[[str, int | None], Awaitable[tuple["ObjectCrop", int]]]
+    scene: Callable[[str, int | None], Awaitable[tuple[ObjectCrop, int]]]
     """The same for the whole picture of a camera at a time, or the newest; with its own time."""
     masks: Mapping[str, str] = field(default_factory=dict)
     """By id of the events whose crops may have a hidden part: the name of the masks."""

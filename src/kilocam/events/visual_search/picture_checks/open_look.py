@@ -128,7 +128,7 @@ class OpenLook:
         """Scenes around it, and the time of its own picture."""
         try:
             scene, at_us = await self.pictures.scene(moment.camera, moment.at_us)
-        except (KilocamError, OSError):
+        except KilocamError, OSError:
             return [], 0
         is_old = abs((moment.at_us or now_us()) - at_us) > MAX_AGE_US
         if is_old or scene.contrast < MIN_CONTRAST:

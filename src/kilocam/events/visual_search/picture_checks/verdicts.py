@@ -103,7 +103,7 @@ class EventVerdicts:
         """Ask the model and store its answers; returns False if the picture cannot be read."""
         try:
             crop = await self._pictures.crop(event)
-        except (KilocamError, OSError):
+        except KilocamError, OSError:
             return False
         answers: Sequence[float] = ()
         if self.conditions.can_judge(crop.object_pixels, crop.contrast):

@@ -193,7 +193,7 @@ class StateTeaching:
     async def _view_key_frame(self, key: CameraKey, box: StateBox, at_us: int) -> GreyBox | None:
         try:
             taken = await self._playback.preview(key, at_us, max_width=2 * GREY_SIDE, part=box.box)
-        except (NoFootage, NoPicture):
+        except NoFootage, NoPicture:
             return None
         grey = Image.open(io.BytesIO(taken.data)).convert("L")
         return GreyBox(

@@ -50,9 +50,9 @@ def edge_cells(grey: bytes) -> Floats:
     """
     pixels = np.frombuffer(grey, np.uint8).reshape(GREY_SIDE, GREY_SIDE)
     down, right = np.gradient(np.log(pixels.astype(np.float32) + _BLACK))
-    angles = np.arctan2(down, right)[..., np.newaxis] * (_DIRECTIONS / np.pi)
+    angles = np.expand_dims(np.arctan2(down, right), -1) * (_DIRECTIONS / np.pi)
     apart = np.abs((angles - np.arange(_DIRECTIONS)) % _DIRECTIONS - _DIRECTIONS / 2)
-    votes = np.maximum(0, 1 - apart) * np.hypot(down, right)[..., np.newaxis]
+    votes = np.maximum(0, 1 - apart) * np.expand_dims(np.hypot(down, right), -1)
     count = GREY_SIDE // _CELL
     cells = votes.reshape(count, _CELL, count, _CELL, -1).mean((1, 3)).reshape(count**2, -1)
     cells = np.column_stack([cells, np.full(len(cells), _NOISE)])

@@ -65,7 +65,7 @@ class _Features(NamedTuple):
     shade: Floats
 
     @classmethod
-    def of(cls, seen: BoxAppearance) -> "_Features":
+    def of(cls, seen: BoxAppearance) -> _Features:
         grey = seen.grey
         return cls(seen.vector, middle_edge_vector(grey), layout_vector(grey), shade_vector(grey))
 
@@ -98,7 +98,7 @@ class _StatePair:
         self._words = words[:, np.newaxis]
         gap = (one.embedding.mean(0) - other.embedding.mean(0)) @ words
         self.uses_words = bool(gap >= MIN_WORD_GAP)
-        self._votes = list(map(_Vote, self._voters(one), self._voters(other)))
+        self._votes = list(map(_Vote, self._voters(one), self._voters(other), strict=False))
         self._weights = [e.weight * trust for e, trust in zip(self._votes, _TRUST, strict=False)]
         self._one, self._other = one, other
         self._uses_shade = _has_steady_shade(one) and _has_steady_shade(other)
@@ -108,7 +108,7 @@ class _StatePair:
         return [seen.embedding, seen.edges, *by_words]
 
     def lead(self, seen: _Features) -> float:
-        leads = list(map(_Vote.lead, self._votes, self._voters(seen)))
+        leads = list(map(_Vote.lead, self._votes, self._voters(seen), strict=False))
         lead, one, other = np.average(leads, weights=self._weights), self._one, self._other
         # A regression takes a faint car for an empty bay, but the bay's own lines are then gone.
         lead += (one.layout @ seen.layout).max() - (other.layout @ seen.layout).max()
@@ -138,7 +138,7 @@ class _Fit:
             apart = np.subtract(words.get(one, none), words.get(other, none)).astype(np.float32)
             self.pairs[one, other] = _StatePair(states[one], states[other], apart)
 
-    def without(self, state: str, number: int) -> "_Fit":
+    def without(self, state: str, number: int) -> _Fit:
         rest = _Features(*(np.delete(each, number, 0) for each in self._states[state]))
         pairs = {names: each for names, each in self.pairs.items() if state not in names}
         return _Fit({**self._states, state: rest}, self._words, pairs)

@@ -2,17 +2,13 @@
 
 from collections.abc import Iterable
 from dataclasses import replace
-from typing import TypeVar
-
-from typing_extensions import override
+from typing import override
 
 from kilocam.core import CameraKey
 from kilocam.core.database import TenantDatabase
 from kilocam.events.kinds.state_boxes import StateDoubt, StateExample, TaughtBox
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import AddressCipher, DecryptionFailed, Keyring
-
-_LookT = TypeVar("_LookT", StateExample, StateDoubt)
 
 
 class EncryptedStateBoxStore(StateBoxStore):
@@ -53,10 +49,14 @@ class EncryptedStateBoxStore(StateBoxStore):
     async def add_doubt(self, tenant: str, box_id: str, doubt: StateDoubt) -> None:
         await super().add_doubt(tenant, box_id, self._seal_look(tenant, box_id, doubt))
 
-    def _seal_look(self, tenant: str, box_id: str, look: _LookT) -> _LookT:
+    def _seal_look[LookT: (StateExample, StateDoubt)](
+        self, tenant: str, box_id: str, look: LookT
+    ) -> LookT:
         return replace(look, appearance=self._seal(tenant, box_id, look.appearance))
 
-    def _unseal_looks(self, tenant: str, box_id: str, looks: Iterable[_LookT]) -> list[_LookT]:
+    def _unseal_looks[LookT: (StateExample, StateDoubt)](
+        self, tenant: str, box_id: str, looks: Iterable[LookT]
+    ) -> list[LookT]:
         return [
             replace(each, appearance=plain)
             for each in looks

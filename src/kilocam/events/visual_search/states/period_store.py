@@ -6,7 +6,6 @@ repeated call, a restart and a second analyst all give one event for one change.
 
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import TypeVar
 
 from kilocam.core import HOUR_US, SECOND_US, CameraKey, Gap, Span, Window
 from kilocam.core.database import TenantDatabase, Transaction
@@ -28,7 +27,6 @@ from kilocam.events.visual_search.states.periods import (
     is_state_history,
 )
 
-_SpanT = TypeVar("_SpanT", bound=StateSpan)
 _EVENT_SQL = load_event_queries()
 _SQL = load_queries("kilocam.events.visual_search.states", "periods.sql")
 _BLIND = ["frozen", "black", "covered", "moved"]
@@ -117,7 +115,7 @@ async def rewrite_history(
     await _replace(transaction, key, box, old, new)
 
 
-def _before(spans: Sequence[_SpanT], end_us: int) -> list[_SpanT]:
+def _before[SpanT: StateSpan](spans: Sequence[SpanT], end_us: int) -> list[SpanT]:
     return [replace(e, end_us=min(e.end_us, end_us)) for e in spans if e.start_us < end_us]
 
 

@@ -2,7 +2,6 @@
 
 from collections.abc import Callable
 from functools import cache
-from typing import TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
@@ -13,7 +12,7 @@ from kilocam.media.codecs.luma.headers import LumaFormat, read_luma_format, read
 from kilocam.media.codecs.rotation import rotate_plane
 from kilocam.media.codecs.samples import H264Format, PictureFormat, Sample
 
-_SliceDecoder: TypeAlias = Callable[..., int]
+type _SliceDecoder = Callable[..., int]
 """See `_luma.pyi`."""
 _MARGIN_ROWS = 2
 _PADDING = bytes(8)

@@ -6,7 +6,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import lru_cache
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from kilocam.media.bitstream import (
     BitReader,
@@ -29,7 +29,7 @@ _MAX_SET_BYTES = 1024
 _MAX_HEADER_BYTES = 48
 _MAX_QP = 51
 
-_Lists: TypeAlias = tuple[bytes, bytes]
+type _Lists = tuple[bytes, bytes]
 """The scaling lists for intra luma in scan order: 4x4 and 8x8."""
 _FLAT: _Lists = (bytes([16] * 16), bytes([16] * 64))
 _DEFAULT: _Lists = (

@@ -14,7 +14,7 @@ from datetime import UTC, datetime
 from fractions import Fraction
 from heapq import merge
 from pathlib import Path
-from typing import Any, BinaryIO, TypeAlias
+from typing import BinaryIO
 
 import av
 from av.audio.stream import AudioStream
@@ -28,7 +28,7 @@ from kilocam.media.codecs.video_file.mp4_index import Mp4Index
 from kilocam.media.codecs.video_file.nameless_file import BUFFER_BYTES, NamelessFile
 from kilocam.media.codecs.video_file.xiongmai import XiongmaiFile, is_xiongmai
 
-FilePacket: TypeAlias = "Packet[Stream]"
+type FilePacket = "Packet[Stream]"
 MAX_PIXELS = 8192 * 4352
 """The limit of the highest level of H.264 and H.265."""
 _CONTAINERS = {
@@ -42,11 +42,6 @@ _OPTIONS = {
     "enable_drefs": "0",
     "max_streams": "64",
 }
-# `Any`: the arguments of `av.open` differ between its versions.
-_TAG_DECODING: dict[str, Any] = (
-    {"metadata_errors": "surrogateescape"} if av.__version__.startswith("18.") else {}
-)
-"""Tags may have any bytes. PyAV 19 always reads them like this, and refuses the argument."""
 _WRAP = 1 << 33
 _MAX_SAMPLE_BYTES = 64 << 20
 _TS_PACKET_BYTES = (188, 192, 204)
@@ -157,7 +152,7 @@ class FileDemuxer:
         if self.xiongmai:
             return self._framed(self.xiongmai)
         index = self._file.index
-        return self._indexed(index, streams) if index else self.container.demux(streams)
+        return self._indexed(index, streams) if index else self.container.demux(*streams)
 
     def _has_whole_blocks(self) -> bool:
         """Whether the last blocks of an HXVS file lead to its index or its end."""
@@ -237,7 +232,7 @@ def _open_file(path: Path, name: str) -> BinaryIO:
 
 def _open_container(file: NamelessFile, name: str) -> InputContainer:
     try:
-        with warnings.catch_warnings():  # PyAV 19 warns of options that only other demuxers have
+        with warnings.catch_warnings():  # PyAV warns of options that only other demuxers have
             warnings.filterwarnings("ignore", ".*did not use these options")
             container: InputContainer = av.open(
                 file,
@@ -245,10 +240,9 @@ def _open_container(file: NamelessFile, name: str) -> InputContainer:
                 container_options=dict(_OPTIONS),
                 buffer_size=BUFFER_BYTES,
                 options={"max_pixels": str(MAX_PIXELS)},
-                **_TAG_DECODING,
             )
             return container
-    except (av.FFmpegError, ValueError):
+    except av.FFmpegError, ValueError:
         problem = "is no video in a known format; choose another file, or convert it to MP4"
         if file.peek(4, 4) == b"ftyp":
             if file.drop_torn_fragment():

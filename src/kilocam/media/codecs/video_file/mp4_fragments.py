@@ -2,9 +2,9 @@
 
 import struct
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
-Peek: TypeAlias = Callable[[int, int], bytes]
+type Peek = Callable[[int, int], bytes]
 """Gives so many bytes from a position, fewer at the end of the file."""
 _MAX_CHILDREN = 64
 _MAX_BOXES = 6_000_000

@@ -227,4 +227,5 @@ def _frame_rate(file: FileDemuxer, fps: float | None) -> Fraction:
         if file.kind == "raw"
         else (video.average_rate if is_dav else video.guessed_rate, video.average_rate)
     )
-    return Fraction(next((r for r in rates if r and _MIN_FPS <= r <= _MAX_FPS), _USUAL_FPS))
+    rate = next((r for r in rates if r and _MIN_FPS <= r <= _MAX_FPS), _USUAL_FPS)
+    return Fraction(rate) if isinstance(rate, float) else Fraction(rate.numerator, rate.denominator)

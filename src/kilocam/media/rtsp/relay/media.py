@@ -36,7 +36,7 @@ class RelayedMedia:
         name: str,
         tracks: Iterable[TrackLike],
         at_s: float,
-        earlier: "RelayedMedia | None" = None,
+        earlier: RelayedMedia | None = None,
     ) -> None:
         wanted = [each for each in tracks if each.media in ("video", "audio") and each.codec]
         self._tracks: list[TrackSplicer] = _splicers(
@@ -54,7 +54,7 @@ class RelayedMedia:
         )
         self.has_key_frames = any(m.media == "video" and is_known_codec(m.codec) for m in media)
 
-    def continues(self, earlier: "RelayedMedia", channels: ChannelMap) -> bool:
+    def continues(self, earlier: RelayedMedia, channels: ChannelMap) -> bool:
         """Whether a client of earlier media still gets its channels; without any, all tracks."""
         used = dict(channels)
         return all(t in self._tracks for t in earlier._tracks if t.channel in used or not used)

@@ -47,7 +47,7 @@ class FootageMap:
     """Differs whenever `cameras` does."""
 
     @classmethod
-    def of(cls, cameras: Mapping[CameraKey, HeldFootage], as_of_us: int) -> "FootageMap":
+    def of(cls, cameras: Mapping[CameraKey, HeldFootage], as_of_us: int) -> FootageMap:
         """Make a map."""
         rows = [
             [*key, held.first_us, held.last_us, held.spans] for key, held in sorted(cameras.items())
@@ -56,7 +56,7 @@ class FootageMap:
         return cls(cameras=cameras, as_of_us=as_of_us, encoded=encoded, digest=_digest(encoded))
 
     @classmethod
-    def decode(cls, encoded: bytes, as_of_us: int) -> "FootageMap":
+    def decode(cls, encoded: bytes, as_of_us: int) -> FootageMap:
         """Read `encoded`.
 
         Raises:

@@ -35,7 +35,7 @@ class Frame:
         head = encode_line(self.head)
         return b"".join((PREFIX.pack(len(head), len(self.body)), head, self.body))
 
-    def checked(self) -> "Frame":
+    def checked(self) -> Frame:
         """Return an answer that is no refusal.
 
         Raises:

@@ -183,7 +183,7 @@ class MachineWatcher:
         try:
             as_of, _, encoded = self._file(name).read_bytes().partition(b"\n")
             return FootageMap.decode(encoded, int(as_of))
-        except (OSError, ValueError, InvalidResponseError):
+        except OSError, ValueError, InvalidResponseError:
             return None
 
     def _save(self, machine: RemoteMachine, *, at_once: bool = False) -> None:

@@ -88,7 +88,7 @@ class RemoteFootage:
         try:
             if (answer := machine.ask(request)) is not None:
                 return [record for record, _ in zip(frames.parts_of(answer), entries, strict=True)]
-        except (InvalidResponseError, ValueError):
+        except InvalidResponseError, ValueError:
             machine.request_failed(InvalidResponseError("its records cannot be read"))
         return [None] * len(entries)
 

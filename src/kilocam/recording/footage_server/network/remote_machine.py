@@ -178,7 +178,7 @@ class RemoteMachine:
             writer.write(request)
             return (await frames.read_frame(reader, frames.MAX_ANSWER_BYTES)).checked()
 
-    async def follow(self, key: CameraKey) -> AsyncGenerator[tuple[CameraSession, Piece], None]:
+    async def follow(self, key: CameraKey) -> AsyncGenerator[tuple[CameraSession, Piece]]:
         """Yield the new pieces of a camera; raises one of `CONNECTION_ERRORS`."""
         request = self.request("follow", tenant=key.tenant, camera=key.camera)
         async with self.connection() as connection:

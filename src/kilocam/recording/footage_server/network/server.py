@@ -94,7 +94,7 @@ class MachineServer:
     async def _connected(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         try:
             await self._serve(reader, writer)
-        except (OSError, EOFError):
+        except OSError, EOFError:
             pass  # the client disconnected, does not read, or has no further request
         except Exception:  # noqa: BLE001 - an error must not end the server
             _log.exception("footage server: internal error while answering another machine")

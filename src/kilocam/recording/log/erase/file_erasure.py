@@ -124,7 +124,7 @@ class _StreamErasure:
         self._has_sessions = True
         try:
             records.read_sessions()
-        except (FootageLocked, FormatError):
+        except FootageLocked, FormatError:
             self._has_sessions = False
         self._start_us = self._find_start()
 

@@ -1,7 +1,7 @@
 """Finds the files that an erasure changes, on disks or in the object store, by their indexes."""
 
 from collections.abc import Hashable, Iterator, Mapping, Sequence
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 from kilocam.core import MAX_PAUSE_US, CameraKey
 from kilocam.recording.log.erase.piece_cuts import PieceCuts, ends_just_before
@@ -9,19 +9,17 @@ from kilocam.recording.log.gop_tracker import MAX_PLAYED_GOP_US
 from kilocam.recording.log.index import IndexEntry
 from kilocam.recording.types.erasures import Erasure
 
-_File = TypeVar("_File", bound=Hashable)
-
 BorderEntries = Mapping[CameraKey, Sequence[IndexEntry]]
 """The entries of all files around both ends of an erasure: a GOP may continue in another file."""
 
 
-class IndexedFiles(Protocol[_File]):
+class IndexedFiles[File: Hashable](Protocol):
     """Sealed log files."""
 
-    def between(self, keys: Sequence[CameraKey], from_us: int, to_us: int) -> Sequence[_File]:
+    def between(self, keys: Sequence[CameraKey], from_us: int, to_us: int) -> Sequence[File]:
         """The files that may have records of these streams in a range, oldest first."""
 
-    def entries(self, file: _File, key: CameraKey) -> Sequence[IndexEntry] | None:
+    def entries(self, file: File, key: CameraKey) -> Sequence[IndexEntry] | None:
         """The entries of a stream; None if the index is damaged."""
 
 
@@ -30,25 +28,25 @@ def affected_range(erasure: Erasure) -> tuple[int, int]:
     return erasure.start_us - MAX_PAUSE_US, erasure.end_us + MAX_PLAYED_GOP_US
 
 
-class ErasureSearch(Generic[_File]):
+class ErasureSearch[File: Hashable]:
     """Remembers the files that one erasure leaves alone, so that only new files cost reads."""
 
     def __init__(self, erasure: Erasure) -> None:
         self.erasure = erasure
         self.borders: BorderEntries = {}
         """Valid during `affected`."""
-        self._clean: set[_File] = set()
-        self._unchangeable: set[_File] = set()
+        self._clean: set[File] = set()
+        self._unchangeable: set[File] = set()
 
-    def has_unchecked(self, files: IndexedFiles[_File]) -> bool:
+    def has_unchecked(self, files: IndexedFiles[File]) -> bool:
         """Whether there are files that `affected` has not found clean."""
         return not self._clean.issuperset(self._candidates(files))
 
-    def accept(self, file: _File) -> None:
+    def accept(self, file: File) -> None:
         """Note that the packets of an affected file needed no change after all."""
         self._unchangeable.add(file)
 
-    def affected(self, files: IndexedFiles[_File]) -> Iterator[_File]:
+    def affected(self, files: IndexedFiles[File]) -> Iterator[File]:
         """The files to rewrite, oldest first."""
         candidates = self._candidates(files)
         self._clean.intersection_update(candidates)
@@ -63,7 +61,7 @@ class ErasureSearch(Generic[_File]):
                 yield file
         self.borders = {}
 
-    def read_borders(self, files: IndexedFiles[_File]) -> BorderEntries:
+    def read_borders(self, files: IndexedFiles[File]) -> BorderEntries:
         """Read the entries around both ends."""
         near = self._near_borders(files)
         return {
@@ -78,16 +76,16 @@ class ErasureSearch(Generic[_File]):
         cuts = PieceCuts([*entries, *borders], self.erasure.start_us, self.erasure.end_us)
         return any(map(cuts.of, entries))
 
-    def _is_clean(self, files: IndexedFiles[_File], file: _File) -> bool:
+    def _is_clean(self, files: IndexedFiles[File], file: File) -> bool:
         found = {key: files.entries(file, key) for key in self.erasure.streams}
         if any(e and ends_just_before(e[-1], self.erasure.start_us) for e in found.values()):
             return False
         return not any(e is None or self.changes(e, self.borders[key]) for key, e in found.items())
 
-    def _candidates(self, files: IndexedFiles[_File]) -> Sequence[_File]:
+    def _candidates(self, files: IndexedFiles[File]) -> Sequence[File]:
         return files.between(self.erasure.streams, *affected_range(self.erasure))
 
-    def _near_borders(self, files: IndexedFiles[_File]) -> list[_File]:
+    def _near_borders(self, files: IndexedFiles[File]) -> list[File]:
         erasure, (from_us, to_us) = self.erasure, affected_range(self.erasure)
         first = files.between(erasure.streams, from_us, erasure.start_us + 1)
         last = files.between(erasure.streams, erasure.end_us - MAX_PAUSE_US, to_us)

@@ -14,7 +14,6 @@ import threading
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 from kilocam.core import DAY_US, HOUR_US, CameraKey, Clock
 from kilocam.core.failures import task_failure
@@ -52,7 +51,6 @@ _QUOTA_VALID_US = DAY_US
 _GIB = 1 << 30
 _MEMORY = 64
 """Bytes of the stored `RetentionClock` state."""
-T = TypeVar("T")
 _log = logging.getLogger(__name__)
 
 
@@ -205,7 +203,7 @@ class Retention:
         reserve = self._options.reserve
         return min(total // 50, _GIB) if reserve is None else reserve
 
-    def _run_on_disk(self, storage: PathRetention, work: Callable[[], T]) -> T | None:
+    def _run_on_disk[T](self, storage: PathRetention, work: Callable[[], T]) -> T | None:
         """Run a disk call; None if the disk fails, which ends this pass for its path."""
         if storage.error:
             return None
@@ -275,7 +273,7 @@ class Retention:
         def read() -> FileContents:
             try:
                 return storage.files.contents(name, _read_cameras)
-            except (FormatError, FileNotFoundError):
+            except FormatError, FileNotFoundError:
                 return {}
 
         return self._run_on_disk(storage, read) or {}

@@ -6,7 +6,6 @@
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import TypeVar
 
 from kilocam.core import HOUR_US, CameraKey, CameraSession, Gap, Piece, PieceFlag, Span
 from kilocam.recording.log.encryption import NO_KEYS, RecordCipher
@@ -316,7 +315,6 @@ class Archive:
         )
 
 
-_Part = TypeVar("_Part", Span, Gap)
 _FOREVER = 1 << 62
 _DAMAGED = int(PieceFlag.DAMAGED)
 
@@ -339,7 +337,7 @@ def _last_key_piece(parts: list[PieceRef], from_us: int) -> int:
     return first
 
 
-def _clipped(parts: list[_Part], from_us: int, to_us: int) -> list[_Part]:
+def _clipped[Part: (Span, Gap)](parts: list[Part], from_us: int, to_us: int) -> list[Part]:
     clipped = (
         replace(part, start_us=max(part.start_us, from_us), end_us=min(part.end_us, to_us))
         for part in parts

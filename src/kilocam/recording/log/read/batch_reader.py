@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from operator import itemgetter
 from pathlib import Path
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from kilocam.core import CameraKey, CameraSession, Piece
 from kilocam.core.cache import Cache
@@ -26,9 +26,9 @@ from kilocam.recording.log.read.file_cache import FileCache
 from kilocam.recording.log.sealed_file import SealedFile, read_raw_record
 from kilocam.recording.types.late_footage import LATE_EPOCH
 
-CameraRange: TypeAlias = tuple[CameraKey, int, int]
+type CameraRange = tuple[CameraKey, int, int]
 """A camera and the times [from, to)."""
-_Footage: TypeAlias = tuple[tuple[CameraSession, Piece], ...]
+type _Footage = tuple[tuple[CameraSession, Piece], ...]
 _MAX_SESSIONS = 8192
 _PIECE, _SESSION = int(RecordKind.PIECE), int(RecordKind.SESSION)
 
@@ -40,7 +40,7 @@ class UnsealedEntries(NamedTuple):
     by_range: Sequence[Sequence[IndexEntry]]
 
 
-BatchLookup: TypeAlias = Callable[[Sequence[CameraRange]], dict[str, UnsealedEntries]]
+type BatchLookup = Callable[[Sequence[CameraRange]], dict[str, UnsealedEntries]]
 """Asks the cameras' recorders; returns the unsealed files of those that answer, by their names."""
 
 

@@ -187,7 +187,7 @@ class FileCache:
         try:
             with log_file.path.open("rb") as opened:
                 return self._records.put(log_file.identity, read_first_record(opened.fileno()))
-        except (OSError, FormatError):
+        except OSError, FormatError:
             return None
 
     def find(self, identity: FileIdentity) -> Path | None:

@@ -85,11 +85,11 @@ class FileListing:
         low, high = (bisect_left(self.files, at, key=_CREATED) for at in (at_us, at_us + 1))
         return self.files[low:high]
 
-    def changed(self, removed: Iterable[LogFile], added: Iterable[LogFile]) -> "FileListing":
+    def changed(self, removed: Iterable[LogFile], added: Iterable[LogFile]) -> FileListing:
         """The list after a few changes, without sorting it again."""
         files, active, sealed = list(self.files), self.active[:], self._sealed[:]
 
-        def lists_of(file: LogFile) -> Iterable[tuple[list[LogFile], "attrgetter[Any]"]]:
+        def lists_of(file: LogFile) -> Iterable[tuple[list[LogFile], attrgetter[Any]]]:
             return (files, _ORDER), (sealed, _FIRST) if file.name.sealed else (active, _ORDER)
 
         for file in removed:

@@ -48,7 +48,7 @@ class RecordReader:
             _MAX_SESSIONS
         )
 
-    def __enter__(self) -> "RecordReader":
+    def __enter__(self) -> RecordReader:
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -19,7 +19,7 @@ class CameraEntries:
     identity: FileIdentity
     epoch: int
     entries: list[IndexEntry]
-    source: "RecordSource | None" = None
+    source: RecordSource | None = None
     """Has the file; None if it is on a disk of this machine."""
 
 

@@ -44,7 +44,7 @@ class DiskWriter:
         disk: Disk,
         clock: Clock,
         last_moments: Callable[[], dict[str, int]],
-        on_failure: Callable[["DiskWriter"], bool],
+        on_failure: Callable[[DiskWriter], bool],
         on_disk_full: Callable[[Path, OSError], None],
         on_late_recovery: Callable[[RecoveryResult], None],
         marks: DiskIdentities | None = None,
@@ -156,7 +156,7 @@ class DiskWriter:
         """Unsealed files. Any thread may read their indexes."""
         return self._committer.unsealed()
 
-    def hand_over_to(self, other: "DiskWriter") -> None:
+    def hand_over_to(self, other: DiskWriter) -> None:
         """Move the buffer to another disk, with gaps for what this one has not synced (P9)."""
         self._committer.replace_unsynced()
         self.buffer.hand_over_to(other.buffer)

@@ -46,7 +46,7 @@ class RecoveryResult:
         """Record a stored moment of a camera."""
         self.last[key] = max(self.last.get(key, last_us), last_us)
 
-    def merge(self, other: "RecoveryResult") -> None:
+    def merge(self, other: RecoveryResult) -> None:
         """Add the result of another path."""
         for key, last_us in other.last.items():
             self.note_last(key, last_us)
@@ -161,7 +161,7 @@ def _read_newest(file: Path, is_own: bool, result: RecoveryResult) -> None:
         with file.open("rb") as opened:
             stored = SealedFile(opened.fileno(), file)
             first = read_first_record(opened.fileno())
-    except (OSError, FormatError, json.JSONDecodeError):
+    except OSError, FormatError, json.JSONDecodeError:
         return  # damaged or deleted: its cameras get no restart gap, readers see an unknown gap
     for key, last_us in first.last.items():
         result.note_last(key, last_us)

@@ -177,7 +177,7 @@ class WriteBuffer:
             if position.take_number >= self._durable_from_take:
                 self.durable = max(self.durable, position.sequence)
 
-    def hand_over_to(self, other: "WriteBuffer") -> None:
+    def hand_over_to(self, other: WriteBuffer) -> None:
         """Move all records to the front of another disk's buffer, and refuse new ones.
 
         Both buffers are locked, so that newer records of a camera cannot overtake these. The other

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import accumulate, pairwise
-from typing import Annotated, Literal, TypeVar
+from typing import Annotated, Literal
 
 from pydantic import AfterValidator, Field, TypeAdapter
 
@@ -20,7 +20,6 @@ from kilocam.recording.object_store.errors import CatalogueDamaged, CatalogueErr
 
 ROOTS, PAGES, FOOTAGE = "catalogue/machines/", "catalogue/pages/", "footage/"
 _MAX_UNPACKED_BYTES = 256 << 20
-T = TypeVar("T")
 
 Identity = tuple[int, str, int]
 """Creation time, recorder and retention of a file as it was recorded. Rewriting keeps them."""
@@ -212,7 +211,7 @@ class Page:
     bodies: Sequence[bytes] = ()
 
     @classmethod
-    def unpack(cls, data: bytes, ref: PageRef) -> "Page":
+    def unpack(cls, data: bytes, ref: PageRef) -> Page:
         """Read a page; raises `CatalogueError`."""
         head = unpack_head(data[: ref.head_length], ref.key)
         ends = accumulate(head.body_lengths, initial=ref.head_length)
@@ -237,7 +236,7 @@ class Page:
             import_times=times if any(each.is_from_video for each in names) else None,
         )
 
-    def changed(self, removed: Iterable[str], added: Sequence[FileDescription]) -> "Page":
+    def changed(self, removed: Iterable[str], added: Sequence[FileDescription]) -> Page:
         """The page without the files that have the keys `removed`, and with others."""
         old, gone = self.head, set(removed)
         kept = [number for number, file in enumerate(old.files) if file.key not in gone]
@@ -289,7 +288,7 @@ def _inflate(data: bytes, key: str) -> bytes:
     return text
 
 
-def _parse(adapter: TypeAdapter[T], text: str | bytes, key: str) -> T:
+def _parse[T](adapter: TypeAdapter[T], text: str | bytes, key: str) -> T:
     try:
         return adapter.validate_json(text)
     except ValueError:

@@ -210,7 +210,7 @@ class CatalogueWriter:
         try:
             data, self.etag = self._bucket.get_tagged(ROOTS + self.folder)
             return unpack_root(data, ROOTS + self.folder)
-        except (ObjectMissing, CatalogueDamaged):
+        except ObjectMissing, CatalogueDamaged:
             return None
 
     def _rebuild(self) -> Root:

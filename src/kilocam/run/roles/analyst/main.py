@@ -385,7 +385,7 @@ async def _start_pool(
             child.report(f"waiting: {error}", ready=True)
             await asyncio.sleep(_RETRY_S)
             continue
-        except (ModelError, WorkerError):
+        except ModelError, WorkerError:
             _log.warning("%s", models.start_error)
             child.report(models.start_error, ready=True)
         await asyncio.sleep(15.0)

@@ -126,7 +126,7 @@ def _read(
 
 
 def _check_not_away(
-    archive: Archive, task: "AnalysisTask | ImportTask", times: tuple[int, int]
+    archive: Archive, task: AnalysisTask | ImportTask, times: tuple[int, int]
 ) -> None:
     for gap in archive.gaps(task.key, *times) if archive.has_sources else ():
         if gap.cause is GapCause.AWAY:
@@ -148,14 +148,14 @@ def _open_installation(file: Path) -> Archive:
 
 def _load_importer(
     archive: Archive, models: Path, detector: str, accelerator: Accelerator
-) -> Callable[["ImportTask"], "ImportOutcome"]:
+) -> Callable[[ImportTask], ImportOutcome]:
     from kilocam.analysis.imports.part_analyser import PartAnalyser
 
     analyser = PartAnalyser(
         partial(ImportedPieces, archive), make_detector(load_model(detector, models), accelerator)
     )
 
-    def analyse(task: "ImportTask") -> "ImportOutcome":
+    def analyse(task: ImportTask) -> ImportOutcome:
         _check_not_away(archive, task, (task.part.span.start_us, task.part.span.end_us))
         outcome = analyser.analyse(task)
         return_freed_memory()  # else the gaps in the heap add up over hours of footage

@@ -6,9 +6,9 @@ import sys
 from collections.abc import Iterator, Mapping
 from contextlib import AsyncExitStack, contextmanager
 from dataclasses import replace
+from typing import override
 
 import uvicorn
-from typing_extensions import override
 
 from kilocam.api.access_log import log_only_warnings_on_terminal
 from kilocam.api.app import WebApp

@@ -3,8 +3,7 @@
 from collections.abc import Iterator, Mapping
 from contextlib import AsyncExitStack
 from dataclasses import dataclass
-
-from typing_extensions import override
+from typing import override
 
 from kilocam.alerts.matcher import Matcher
 from kilocam.alerts.saved_searches import SavedSearchStore

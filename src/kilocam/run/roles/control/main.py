@@ -124,7 +124,7 @@ class _ControlLoop:
         bus: Bus,
         *,
         mail: DigestMailer,
-        placement: "CameraPlacement | None" = None,
+        placement: CameraPlacement | None = None,
     ) -> None:
         self._child = child
         self._installation = installation
@@ -257,7 +257,7 @@ class _ControlLoop:
             keeps += [keep_us or 0 for _, keep_us in self._assigned.paused]
         return max(keeps)
 
-    async def _store_declared(self, declared: "DeclaredCameras") -> None:
+    async def _store_declared(self, declared: DeclaredCameras) -> None:
         cameras = list(declared.cameras.values())
         await self._cameras.apply_declared(cameras, declared.fate_of)
         left = declared.dropped - declared.unreadable

@@ -3,7 +3,6 @@
 import asyncio
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from typing import TypeVar
 
 from kilocam.alerts.absence.evidence import AbsenceEvidence, Fit, FitPage
 from kilocam.alerts.condition import Condition
@@ -21,7 +20,6 @@ from kilocam.sites.regions.alerts.notification_feed import server_caller
 
 _SILENT_US = 10 * SECOND_US
 """After a failure. So no absence rests on a missing answer, and one wait serves for all rules."""
-_Answer = TypeVar("_Answer")
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,9 +107,9 @@ class RegionEvidence:
             return True
         return False
 
-    async def _ask(
-        self, call: RegionCall[_Question, _Answer], site: LinkedSite, question: _Question
-    ) -> _Answer | None:
+    async def _ask[Answer](
+        self, call: RegionCall[_Question, Answer], site: LinkedSite, question: _Question
+    ) -> Answer | None:
         if (key := (site.tenant, site.name)) in self._silent:
             return None
         question = replace(question, cameras=tuple(site.cameras.intersection(question.cameras)))
@@ -156,7 +154,7 @@ def _question(given: Condition, cameras: Sequence[str], from_us: int, to_us: int
 def _parse(caller: Caller, given: _Question) -> tuple[Condition, Sequence[str]]:
     try:
         return parse_condition(given.condition), caller.narrow(given.cameras)
-    except (ConfigError, ValueError):
+    except ConfigError, ValueError:
         raise Problem(422, "invalid", "it cannot check this condition: upgrade it") from None
 
 

@@ -1,7 +1,6 @@
 """Tries a notification rule on the last week of this server and of its regions."""
 
 from dataclasses import dataclass, replace
-from typing import Generic, TypeVar
 
 from kilocam.alerts.notifications import NotificationRule, NotificationService, Occurrence
 from kilocam.alerts.notifications.preview import RuleTrial, count_messages
@@ -19,12 +18,10 @@ from kilocam.sites.regions.alerts.condition_plans import (
 )
 from kilocam.sites.regions.alerts.released_alert_calls import ReleasedRule
 
-_Rule = TypeVar("_Rule", Json, ReleasedRule)
-
 
 @dataclass(frozen=True, slots=True)
-class _Trial(Generic[_Rule]):
-    rule: _Rule
+class _Trial[Rule: (Json, ReleasedRule)]:
+    rule: Rule
     cameras: tuple[str, ...]
     drawn_us: int
     timezone: str

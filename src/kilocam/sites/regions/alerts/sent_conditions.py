@@ -181,7 +181,7 @@ class RegionConditions:
             for each in sent:
                 try:
                     yield each, parse_condition(each.condition)
-                except (ConfigError, ValueError):  # it must not stop the others
+                except ConfigError, ValueError:  # it must not stop the others
                     refused.append(each.name)
 
         rules = Watches(

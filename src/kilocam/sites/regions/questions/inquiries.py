@@ -7,7 +7,7 @@ their time would add to that wait. So they begin without a late region, and agai
 import asyncio
 from collections.abc import Callable, Collection, Coroutine, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, TypeVar
+from typing import Any
 
 from pydantic_core import to_json
 
@@ -24,7 +24,6 @@ from kilocam.sites.calls.region_calls import CENTRAL, Regions
 
 _LATE_S = 0.6
 _AUDITED_FIELDS = {"search": "query", "ask": "question", "get_route": "id"}
-_Answer = TypeVar("_Answer")
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,13 +78,13 @@ class Inquiries:
             "begin_inquiry", ReadPurpose, list[CameraZone], self._begin_here
         )
 
-    async def run(
+    async def run[Answer](
         self,
         caller: Caller,
         subject: ReadPurpose,
-        answer: Callable[[Inquiry], Coroutine[Any, Any, _Answer]],
+        answer: Callable[[Inquiry], Coroutine[Any, Any, Answer]],
         cameras: Collection[str] = (),
-    ) -> _Answer:
+    ) -> Answer:
         """Return the answer. Its function only reads, and may be cancelled and called again."""
         regions = await self._regions.concerned(caller, cameras)
         if not regions:

@@ -10,12 +10,11 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, tzinfo
-from typing import Annotated
+from typing import Annotated, override
 from uuid import UUID
 from zoneinfo import ZoneInfo
 
 from pydantic import Field
-from typing_extensions import override
 
 from kilocam.core import KilocamError
 from kilocam.events import (

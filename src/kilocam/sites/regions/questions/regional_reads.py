@@ -5,15 +5,13 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, tzinfo
 from itertools import chain
-
-from typing_extensions import override
+from typing import override
 
 from kilocam.alerts.types import Alert
 from kilocam.alerts.visibility import visible_alerts
 from kilocam.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, CameraState, RecordedFootage
 from kilocam.ask.coverage import MAX_CAMERAS
 from kilocam.ask.reads.local_reads import (
-    Answer,
     LocalReads,
     ReadPurpose,
     ReadSources,
@@ -72,7 +70,7 @@ class RegionalReadsOpener:
         self._regions, self._shared = regions, SharedReads(regions, sources, boxes)
         self._inquiries = Inquiries(regions, sources.fleet)
 
-    async def run(
+    async def run[Answer](
         self,
         caller: Caller,
         use: UseReads[Answer],

@@ -88,7 +88,7 @@ class Scene:
             while request := await self.service.take():
                 try:
                     await self.service.run(request)
-                except (FootageError, ModelError):
+                except FootageError, ModelError:
                     self.service.fail(request, "failed")
         return [FaceVerdict(*each.args[2:]) for each in self.parts.save_face.await_args_list]
 

@@ -24,7 +24,7 @@ export function decodePlan(text: string | null): Plan | undefined {
 /** A conversation in the address outlasts its view. Another one ends with it. */
 export function useAnswer(wanted: SearchInput, isInAddress = true) {
   const { session } = useShared();
-  const current = useRef<Conversation>();
+  const current = useRef<Conversation | undefined>(undefined);
   const [answers, setAnswers] = useState<AnswerState[]>([]);
   useLayoutEffect(() => {
     const { conversation: id, words, asked } = wanted;

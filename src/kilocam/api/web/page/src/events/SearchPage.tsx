@@ -37,7 +37,7 @@ function useChoice(query: URLSearchParams, wanted: SearchInput): [Choice, (chang
   const read = () =>
     Object.fromEntries(Object.keys(NO_CHOICE).map((name) => [name, query.get(name) ?? ""])) as Choice;
   const [choice, setChoice] = useState(read);
-  const lastQuery = useRef<URLSearchParams>();
+  const lastQuery = useRef<URLSearchParams | undefined>(undefined);
   const choose = (change: Partial<Choice>) => {
     setChoice({ ...choice, ...change });
     setQuery(change);

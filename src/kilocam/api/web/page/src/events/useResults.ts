@@ -83,7 +83,7 @@ function loadList(wanted: Wanted, signal: AbortSignal): Promise<List> {
 /** Shows only the answer to the newest request; `forget` drops the answers that are on their way. */
 function useNewestList() {
   const [state, setState] = useState<{ list?: List; trouble: string }>({ trouble: "" });
-  const newest = useRef<Promise<List>>();
+  const newest = useRef<Promise<List> | undefined>(undefined);
   const show = (request: Promise<List>) => {
     newest.current = request;
     request.then(

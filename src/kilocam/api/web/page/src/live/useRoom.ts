@@ -4,7 +4,7 @@ import { useLayoutEffect, useState } from "preact/hooks";
 import { Size } from "./arrangement";
 
 /** Sets `--above` of `page` to what bars and banners take, and gives the size that `room` then has. */
-export function useRoom(page: RefObject<HTMLElement>, room: RefObject<HTMLElement>): Size {
+export function useRoom(page: RefObject<HTMLElement | null>, room: RefObject<HTMLElement | null>): Size {
   const [size, setSize] = useState({ width: 0, height: 0 });
   useLayoutEffect(() => {
     let frame = 0;

@@ -30,7 +30,7 @@ function chooseOthers(cameras: Camera[], { ids, camera, playback }: Player, type
 }
 
 /** The player's moment, renewed only now and then, and only while the element is in sight. */
-function useSlowMoment(element: RefObject<HTMLElement>, playback: Playback) {
+function useSlowMoment(element: RefObject<HTMLElement | null>, playback: Playback) {
   const [moment, setMoment] = useState<Pick<Playback, "now" | "isLive">>();
   const [isSeen, setSeen] = useState(false);
   const newest = useRef(playback);

@@ -46,7 +46,7 @@ async function loadCounts({ scope, filters }: Listing, seenCards: number, last?:
 export function useMarks(listing: Listing | undefined) {
   const { session } = useShared();
   const [, redraw] = useState({});
-  const lastCounts = useRef<Counts>();
+  const lastCounts = useRef<Counts | undefined>(undefined);
   const follow = async () => {
     const sent = sending;
     if (!listing) return;

@@ -67,8 +67,8 @@ export function RulesOverlay({ rules, draft, draw }: Rules) {
 }
 
 /** A tap adds a corner. Dragging draws a new line, or moves the corner under the pointer, or else the whole shape. */
-function useDrawing(svg: RefObject<SVGSVGElement>, picture: Picture, draft: Draft | null, draw: Rules["draw"]) {
-  const held = useRef<{ from: Point; before: Draft; isCorner: boolean; hasMoved: boolean }>();
+function useDrawing(svg: RefObject<SVGSVGElement | null>, picture: Picture, draft: Draft | null, draw: Rules["draw"]) {
+  const held = useRef<{ from: Point; before: Draft; isCorner: boolean; hasMoved: boolean } | undefined>(undefined);
   if (!draft) return {};
   const { width, height } = picture;
   const pointOf = ({ clientX, clientY }: PointerEvent): Point => {
@@ -140,7 +140,7 @@ function Arrow({ points: [a, b], width, height, unit }: Picture & { points: Poin
 type Picture = { width: number; height: number; unit: number }; // unit: what a pixel on the screen is
 
 /** The size of the stage's video as soon as it is known, and how large it stands on the screen. */
-function usePicture(svg: RefObject<SVGSVGElement>): Picture {
+function usePicture(svg: RefObject<SVGSVGElement | null>): Picture {
   const [[width, height], setSize] = useState<[number, number]>([1600, 900]);
   const [stage, setStage] = useState<[number, number]>([1600, 900]);
   useEffect(() => {

@@ -12,7 +12,7 @@ import "./objects.css";
 type Frame = { at: number; aspect: number };
 
 /** What the stage's video of this number shows; `HlsPlayer` notes each frame at its element. Live video shows the present. */
-function useFrame(element: RefObject<HTMLElement>, index: number, isLive: boolean): Frame | null {
+function useFrame(element: RefObject<HTMLElement | null>, index: number, isLive: boolean): Frame | null {
   const [frame, setFrame] = useState<Frame | null>(null);
   useLayoutEffect(() => {
     const grid = element.current!.closest(".stage-grid")!;

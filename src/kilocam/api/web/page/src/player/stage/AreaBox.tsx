@@ -27,7 +27,7 @@ function cornerOf(event: PointerEvent): Place {
 }
 
 /** Width by height of the video or picture beside an element. */
-function useAspect(element: RefObject<HTMLElement>): number {
+function useAspect(element: RefObject<HTMLElement | null>): number {
   const [aspect, setAspect] = useState(16 / 9);
   useLayoutEffect(() => {
     const stage = element.current!.parentElement!;

@@ -30,7 +30,8 @@ export function RecordedVideo({ id, at, seeks, speed, paused, sound, onTime, onC
       caughtUp: () => caughtUp.current(),
     });
     player.current = made;
-    const timer = setInterval(() => onTime(made.now), 200);
+    // The clean-up comes a frame after the video has gone.
+    const timer = setInterval(() => video.current && onTime(made.now), 200);
     return () => {
       clearInterval(timer);
       made.close();

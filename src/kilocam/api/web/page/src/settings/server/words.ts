@@ -63,7 +63,7 @@ export const USUAL: Record<string, [label: string, example?: string, hint?: stri
   "storage.cold_access_key": [t("Access key"), "", t("Only for S3.")],
   "storage.cold_secret_key": [t("Secret key"), "", t("Only for S3.")],
   "analysis.detector": [t("Model"), "", t("Add further ones under Models.")],
-  "analysis.accelerator": [t("Device"), "", t("All but cpu need another package of ONNX Runtime.")],
+  "analysis.accelerator": [t("Device"), "", t("All but cpu need a further package.")],
   "site.language": [t("Language"), "", t("Also that of messages and mails.")],
   "analysis.speech_model": [t("Model"), "", t("Add further ones under Models.")],
   "http.public_url": [t("Address"), "https://cams.example.org"],
