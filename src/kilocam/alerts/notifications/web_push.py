@@ -110,7 +110,7 @@ class PushSender:
         if not token or not 0 <= now_s - signed_s < _TOKEN_S // 2:
             contact = f"mailto:{self._settings.contact}"
             claims = {"aud": origin, "exp": now_s + _TOKEN_S, "sub": contact}
-            token = jwt.encode(claims, self._key, "ES256")
+            token = jwt.encode(claims, jwt.Key.load(self._key, "ES256"), "ES256")
             self._tokens.put(origin, (token, now_s))
         return f"vapid t={token}, k={self.public_key}"
 

@@ -125,7 +125,7 @@ class OidcProvider:
             keys, key_id = jwt.PyJWKSet.from_dict(published), header.get("kid")
             return jwt.decode(
                 token,
-                (keys[key_id] if key_id else keys.keys[0]).key,
+                jwt.Key.load((keys[key_id] if key_id else keys.keys[0]).key, algorithm),
                 _ALGORITHMS,
                 audience=audience,
                 issuer=self.configuration["issuer"],

@@ -44,7 +44,8 @@ async def test_token_is_reused_and_refusals_are_explained(receiver, tmp_path, ca
     assert first == second != third
     token = first.removeprefix("vapid t=").partition(",")[0]
     origin = f"http://127.0.0.1:{receiver.server_port}"
-    jwt.decode(token, sender._key.public_key(), ["ES256"], {"verify_exp": False}, audience=origin)
+    key = jwt.Key.load(sender._key.public_key(), "ES256")
+    jwt.decode(token, key, ["ES256"], {"verify_exp": False}, audience=origin)
 
     receiver.status[PATH], receiver.answer = 403, f'{{"reason":\n"BadJwtToken"}} {PATH}'.encode()
     problem = await sender.send(device, None)

@@ -52,7 +52,8 @@ class Provider(ThreadingHTTPServer):
 
     def sign(self, claims, key=None):
         usual = {"iss": self.url, "sub": "ann", "aud": "kilocam", "exp": int(time.time()) + 600}
-        return jwt.encode(usual | claims, key or self.key, "HS256" if key == SECRET else "ES256")
+        algorithm = "HS256" if key == SECRET else "ES256"
+        return jwt.encode(usual | claims, jwt.Key.load(key or self.key, algorithm), algorithm)
 
     async def sign_in(self, client, claims, *, access="opaque", key=None, query=None, **answers):
         """The problem that the page is given."""
