@@ -53,8 +53,8 @@ def silence(seconds: float, rate: int = 16_000) -> NDArray[np.float32]:
 
 
 def encoder_options(name: str) -> dict[str, str]:
-    """FFmpeg 9's default coder for AAC can loop forever at 16 kHz."""
-    return {"aac_coder": "twoloop"} if name == "aac" else {}
+    """FFmpeg 9's other coders for AAC can loop forever at 8 and 16 kHz."""
+    return {"aac_coder": "fast"} if name == "aac" else {}
 
 
 def encode_sound(

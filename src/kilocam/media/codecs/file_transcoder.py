@@ -148,8 +148,8 @@ class VideoWriter:
 
 def add_aac(out: OutputContainer, rate: int, layout: str) -> AudioStream:
     """Add an AAC stream of 64 kbit/s to `out`."""
-    # FFmpeg 9's default coder can loop forever at 16 kHz.
-    stream: AudioStream = out.add_stream("aac", rate=rate, options={"aac_coder": "twoloop"})
+    # FFmpeg 9's other coders can loop forever at 8 and 16 kHz, as on the beeps of an alarm.
+    stream: AudioStream = out.add_stream("aac", rate=rate, options={"aac_coder": "fast"})
     stream.codec_context.layout = layout
     stream.codec_context.bit_rate = 64_000
     return stream

@@ -7,6 +7,7 @@ import pytest
 from av.audio.stream import AudioStream
 from av.video.stream import VideoStream
 from testlib.audio_samples import Codec, film_with_sound
+from testlib.made_sounds import RATE, beeps
 
 from kilocam.core import ConfigError
 from kilocam.media.codecs.file_transcoder import H265Encoding, VideoEncoding
@@ -251,3 +252,11 @@ def test_error_names_a_file_that_is_not_a_video(tmp_path: Path) -> None:
 def test_constant_bit_rate_without_a_rate_is_refused() -> None:
     with pytest.raises(ConfigError, match="bitrate_kbps"):
         VideoEncoding(strict_cbr=True)
+
+
+@pytest.mark.timeout(60, method="thread")  # a signal would not end a loop inside FFmpeg
+def test_beeps_of_an_alarm_are_encoded_to_their_end() -> None:
+    pcm = (np.pad(beeps(3100), (3 * RATE, 0)) * 32767).astype(np.int16)
+    media = encode_media("alarm", draw_pattern(SPEC), encoding=ENCODING, sound=pcm, sound_rate=RATE)
+    assert media.audio is not None
+    assert len(media.audio.samples) >= len(pcm) // 1024
