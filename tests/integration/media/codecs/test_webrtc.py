@@ -64,10 +64,12 @@ async def test_browser_gets_the_requested_tracks_that_exist(
         async with asyncio.timeout(30):
             while not peer.connected:
                 await asyncio.sleep(0.01)
-            for sample in samples:  # sound begins with the next sample
-                peer.send(sample)
-            for kind in wanted & sent:
-                await ways[kind].receiver.track.recv()
+            heard = asyncio.gather(*(ways[kind].receiver.track.recv() for kind in wanted & sent))
+            while not heard.done():  # sound begins some time after the connection, without a past
+                for sample in samples:
+                    peer.send(sample)
+                await asyncio.wait([heard], timeout=0.5)
+            await heard
     finally:
         await peer.close()
         await browser.close()
