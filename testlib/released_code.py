@@ -38,7 +38,8 @@ def _unpack(commit: str, folder: Path) -> None:
 
 def _write_python(code: Path, folder: Path) -> str:
     python = folder / "python"
-    path = f"{code}${{PYTHONPATH:+:$PYTHONPATH}}"
+    calls = Path(__file__).with_name("old_system_calls")
+    path = f"{code}:{calls}${{PYTHONPATH:+:$PYTHONPATH}}"
     python.write_text(f'#!/bin/sh\nPYTHONPATH="{path}" exec "{sys.executable}" "$@"\n')
     python.chmod(0o755)
     return str(python)
