@@ -53,11 +53,9 @@ class TextModel(Protocol):
 
     def name(self) -> str:
         """Empty while the model is not installed."""
-        ...
 
     async def complete(self, prompt: TextPrompt, text: str) -> str:
         """Return the answer; raises `LlmError`."""
-        ...
 
 
 class UnusableRewording(EventsError):

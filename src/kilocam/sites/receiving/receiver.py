@@ -53,7 +53,6 @@ class FootageReceiver(Protocol):
 
     def add(self, name: str, at: int, part: bytes, size: int, names: SiteCameraNames, /) -> int:
         """Store a part; return how many bytes have arrived."""
-        ...
 
 
 class SiteReceiver:

@@ -22,33 +22,26 @@ class VisionModel(Protocol):
     @property
     def is_blind(self) -> bool:
         """Its server has lately said that it takes no pictures."""
-        ...
 
     def name(self) -> str:
         """For users; empty while the model is not installed."""
-        ...
 
     def reference(self) -> str:
         """Stored answers are valid for as long as this stays the same."""
-        ...
 
     def max_pictures(self, questions: Sequence[str], spent_tokens: int, /) -> int | None:
         """How many pictures one request of a user may send; None: any number."""
-        ...
 
     async def ask(
         self, jpeg: bytes, questions: Sequence[str], /, *, is_urgent: bool = False
     ) -> Sequence[float]:
         """The probability of "yes" for each question; raises `KilocamError`."""
-        ...
 
     async def caption(self, jpegs: Sequence[bytes], question: str, /) -> str:
         """Its answer in words; empty if it cannot write. Raises `KilocamError`."""
-        ...
 
     def keep_loaded(self) -> None:
         """Begin to load the model, and keep it in memory for a while."""
-        ...
 
 
 class ObjectClassifier(Protocol):
@@ -57,11 +50,9 @@ class ObjectClassifier(Protocol):
     @property
     def model(self) -> str:
         """Its reference."""
-        ...
 
     def classify(self, crop: EmbeddingOutcome) -> dict[str, float] | None:
         """The probability of each label, except those of bags; the rest to 1 is scenery."""
-        ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
