@@ -9,7 +9,7 @@ import asyncio
 from collections.abc import AsyncIterator, Iterable, Sequence
 from typing import TYPE_CHECKING
 
-from kilocam.core import group_values
+from kilocam.core import DAY_US, MINUTE_US, group_values
 from kilocam.core.database import (
     ControlDatabase,
     Row,
@@ -17,7 +17,6 @@ from kilocam.core.database import (
     Transaction,
     load_fenced_tenants,
 )
-from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.events.columns import load_event_queries
 from kilocam.events.search.query_parser import filter_parameters
 from kilocam.events.types import EventFilter

@@ -6,8 +6,15 @@ from dataclasses import dataclass, replace
 from pydantic import BaseModel, ConfigDict
 
 from kilocam.core.types.geometry import Box
-from kilocam.events import EncodeImage, Event, EventFilter, SimilarEvent, SimilarityIndex
-from kilocam.events.errors import EventsUnavailable, NoEmbedding
+from kilocam.events import (
+    EncodeImage,
+    Event,
+    EventFilter,
+    EventsUnavailable,
+    NoEmbedding,
+    SimilarEvent,
+    SimilarityIndex,
+)
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visual_search.embeddings.same_object import SameObjects, SameObjectSearch
 from kilocam.fleet.access import Caller, Problem

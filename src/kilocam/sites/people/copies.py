@@ -17,17 +17,30 @@ from typing import Annotated
 
 from pydantic import Field, FiniteFloat
 
-from kilocam.core import Clock, KilocamError, RetryDelay, SystemClock
+from kilocam.core import (
+    DAY_US,
+    MINUTE_US,
+    Clock,
+    KilocamError,
+    RetryDelay,
+    SystemClock,
+    skip_partial_outage,
+)
 from kilocam.core.cache import Cache
-from kilocam.core.errors import skip_partial_outage
 from kilocam.core.failures import task_failure
 from kilocam.core.settings import EdgeSettings
 from kilocam.core.types.api_model import Nothing
-from kilocam.core.units import DAY_US, MINUTE_US
 from kilocam.events.store.faces import EventFaceStore, clear_person
-from kilocam.fleet import SYSTEM, DocumentStore, FleetConflict, FleetNotFound, Principal, Role
+from kilocam.fleet import (
+    SYSTEM,
+    Document,
+    DocumentStore,
+    FleetConflict,
+    FleetNotFound,
+    Principal,
+    Role,
+)
 from kilocam.fleet.access import Caller, Problem
-from kilocam.fleet.documents import Document
 from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.fleet.people.types import (

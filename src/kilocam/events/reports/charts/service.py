@@ -16,7 +16,7 @@ from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import overlaps
 from kilocam.core.types.object_classes import CAMERA_GROUPS, SEEN_LABELS
-from kilocam.events import EventQueries
+from kilocam.events import EventQueries, stored_labels
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.kinds.analysis_results import SkipReason
 from kilocam.events.reports.charts.hours import (
@@ -30,7 +30,6 @@ from kilocam.events.reports.charts.hours import (
 )
 from kilocam.events.reports.digest.daily_digest import DAYS_BEFORE, DigestService, EventCounts
 from kilocam.events.rules.uncounted import UNCOUNTED
-from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.store.erased_times import load_erasure_version
 from kilocam.events.transactions import fetch_planned_rows
 from kilocam.events.types import ANALYSED, EventFilter
