@@ -8,7 +8,7 @@ import asyncio
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import asdict, dataclass
-from itertools import chain, groupby
+from itertools import batched, chain, groupby
 from pathlib import Path
 from uuid import UUID, uuid5
 
@@ -117,8 +117,7 @@ class ImportReporter:
             hours = await imported_window_counts(self._database, self._tenant, whole)
             if self._sent.get(day) == (version := hash((ranges, hours))):
                 continue
-            for first in range(0, len(ranges), _RANGES_AT_ONCE):
-                some = ranges[first : first + _RANGES_AT_ONCE]
+            for some in batched(ranges, _RANGES_AT_ONCE, strict=False):
                 if not await post_imports(central, some, hours=[asdict(e) for e in hours]):
                     return
             await self._send_coverage(central, file, ranges)

@@ -12,6 +12,7 @@ import secrets
 import ssl
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
+from itertools import batched
 from typing import Any, Self, override
 from urllib.parse import urlsplit
 
@@ -169,8 +170,7 @@ class MqttOutput:
     async def _remove_entities(self) -> None:
         """The states go first: another output answers a removed entity by publishing its own."""
         topics = sorted({*self._retained, self._status}, key=lambda each: each.endswith("/config"))
-        for first in range(0, len(topics), self.max_batch):
-            batch = topics[first : first + self.max_batch]
+        for batch in batched(topics, self.max_batch, strict=False):
             await asyncio.gather(*(self._retain(topic, b"") for topic in batch))
 
     @property
