@@ -171,11 +171,11 @@ def site_request(endpoint: AnyEndpoint, given: BaseModel, site: LinkedSite) -> S
     return SiteRequest(endpoint.method, path, headers=headers, content=to_json(values))
 
 
+@dataclass(frozen=True, slots=True)
 class SiteCalls:
     """Sends requests as their caller. Each method raises the site's problem, or 502 or 503."""
 
-    def __init__(self, links: SiteLinks) -> None:
-        self.links = links
+    links: SiteLinks
 
     async def site_of(self, caller: Caller, camera: str) -> LinkedSite | None:
         """The site that answers for a camera; None: this server does."""
