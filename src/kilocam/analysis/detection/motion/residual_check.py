@@ -101,9 +101,8 @@ class ResidualCheck:
 
     def replaces_key_frame(self, at_us: int) -> bool:
         """Whether the residual is trusted, no key frame is due, and nothing moves."""
-        if (state := self.state) is None or state.doubt >= DISTRUST:
-            return False
-        if state.contrast < _MIN_CONTRAST:
+        state = self.state
+        if state is None or state.doubt >= DISTRUST or state.contrast < _MIN_CONTRAST:
             return False
         if state.wasted >= MAX_WASTED and 0 <= at_us - state.wasted_us < PAUSE_US:
             return False
