@@ -82,8 +82,11 @@ async def _load_abilities(transaction: Transaction, tenant: str) -> list[CameraA
         CameraAbility(camera=camera, label=PACKAGE, since_us=min(each.since_us for each in areas))
         for camera, areas in (await load_parcel_areas(transaction, tenant)).items()
     ]
-    for settings in await list_documents(transaction, tenant, FaceSettings):
-        found += [CameraAbility(camera=each, label="person") for each in settings.cameras]
+    found += [
+        CameraAbility(camera=each, label="person")
+        for settings in await list_documents(transaction, tenant, FaceSettings)
+        for each in settings.cameras
+    ]
     return found
 
 

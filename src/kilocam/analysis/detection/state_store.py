@@ -19,7 +19,7 @@ from kilocam.analysis.detection.pipeline import (
     WindowProgress,
 )
 from kilocam.analysis.detection.tracking.tracked_object import LOST_STILL_US, REJOIN_US
-from kilocam.core import CameraKey
+from kilocam.core import CameraKey, group_values
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.object_classes import SEEN_LABELS, label_precision
 from kilocam.events.kinds.analysis_results import Contribution
@@ -62,15 +62,16 @@ class _CameraStates:
         self, at_us: int, *, unless_tracked: bool, stored: Sequence[Contribution] = ()
     ) -> tuple[Contribution, ...]:
         """Each event near a time, with its most precise label and its two nearest contributions."""
-        by_event: dict[str, list[Contribution]] = {}
         own = [each for _, found in self.recent if found for each in found.objects]
         held = {(e.event_id, e.first_us) for e in (*self.others, *own)} if stored else set()
         loaded = [
             e for e in stored if e.label in SEEN_LABELS and (e.event_id, e.first_us) not in held
         ]
-        for each in (*loaded, *self.others, *own):
-            if _distance_us(each, at_us) <= _reach_us(each):
-                by_event.setdefault(each.event_id, []).append(each)
+        by_event = group_values(
+            (each.event_id, each)
+            for each in (*loaded, *self.others, *own)
+            if _distance_us(each, at_us) <= _reach_us(each)
+        )
         others, near = set(map(id, (*loaded, *self.others))), []
         for parts in by_event.values():
             nearest, *more = sorted(parts, key=lambda each: _distance_us(each, at_us))

@@ -39,6 +39,7 @@ from kilocam.ask.wording.event_text import (
     describe_object,
     quote,
 )
+from kilocam.core import group_values
 from kilocam.core.languages import capitalise, translate, translate_count
 from kilocam.core.types.object_classes import SPEECH, TEXT
 from kilocam.events.reports.digest.anomalies import MIN_DAYS, describe_anomaly
@@ -49,7 +50,7 @@ from kilocam.events.reports.story.sentences import (
     split_description,
 )
 from kilocam.events.search.clock_times import local_time_us
-from kilocam.events.types import Event, EventFilter
+from kilocam.events.types import EventFilter
 from kilocam.events.weak_classes import sure_label
 
 _SHOWN = 5
@@ -242,11 +243,12 @@ async def _find_alerts(
     finder: EventFinder, plan: QuestionPlan, wanted: EventFilter
 ) -> SummarySection | None:
     alerts = await finder.data.alerts(wanted)
-    by_name: dict[str, list[Event]] = {}
-    for alert in alerts:
-        is_in_zone = not wanted.zones or not set(wanted.zones).isdisjoint(alert.event.zones)
-        if is_in_zone and is_wanted(plan, alert.event.label):
-            by_name.setdefault(alert.search, []).append(alert.event)
+    by_name = group_values(
+        (alert.search, alert.event)
+        for alert in alerts
+        if not wanted.zones or not set(wanted.zones).isdisjoint(alert.event.zones)
+        if is_wanted(plan, alert.event.label)
+    )
     if not by_name:
         return None
     shown = list(by_name.items())[:_SHOWN]

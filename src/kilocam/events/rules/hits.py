@@ -173,8 +173,10 @@ class RuleHitStore:
             hits = await asyncio.to_thread(
                 _track_hits, rows, [[id_] for id_ in sorted(own)], zones, {}
             )
-            for id_, visits in groupby(hits, lambda hit: str(hit.event)):
-                found.append(replace(own[id_], zones=tuple({hit.rule for hit in visits})))
+            found += (
+                replace(own[id_], zones=tuple({hit.rule for hit in visits}))
+                for id_, visits in groupby(hits, lambda hit: str(hit.event))
+            )
         return found
 
     async def evaluate(

@@ -104,7 +104,5 @@ def _join_minutes(minutes: set[int]) -> list[WeeklyRange]:
     for at in minutes:
         marks[at] = 1
     first = max(0, marks.find(0))
-    ranges = []
-    for run in re.finditer(b"\x01+", marks[first:] + marks[:first]):
-        ranges += cut_span(first + run.start(), first + run.end())
-    return _join_days(ranges)
+    runs = re.finditer(b"\x01+", marks[first:] + marks[:first])
+    return _join_days([e for run in runs for e in cut_span(first + run.start(), first + run.end())])
