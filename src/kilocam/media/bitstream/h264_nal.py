@@ -17,8 +17,6 @@ class H264NalKind(IntEnum):
 
     SLICE = 1
     PARTITION_A = 2
-    PARTITION_B = 3
-    PARTITION_C = 4
     IDR = 5
     SEI = 6
     SPS = 7
@@ -27,11 +25,6 @@ class H264NalKind(IntEnum):
     END_OF_SEQUENCE = 10
     END_OF_STREAM = 11
     FILLER = 12
-    SPS_EXTENSION = 13
-    PREFIX = 14
-    SUBSET_SPS = 15
-    AUXILIARY_SLICE = 19
-    SLICE_EXTENSION = 20
 
 
 def h264_nal_kind(nal: bytes) -> int:

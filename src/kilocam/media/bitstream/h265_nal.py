@@ -11,9 +11,7 @@ from enum import IntEnum
 class H265NalKind(IntEnum):
     """nal_unit_type, table 7-1; types not listed are plain integers."""
 
-    TRAIL_N = 0
     TRAIL_R = 1
-    RASL_N = 8
     BLA_W_LP = 16
     IDR_W_RADL = 19
     IDR_N_LP = 20
@@ -22,9 +20,6 @@ class H265NalKind(IntEnum):
     SPS = 33
     PPS = 34
     DELIMITER = 35
-    END_OF_SEQUENCE = 36
-    PREFIX_SEI = 39
-    SUFFIX_SEI = 40
 
 
 _LEADING = frozenset({32, 33, 34, 35, 39, 41, 42, 43, 44, *range(48, 56)})

@@ -14,14 +14,13 @@ from kilocam.media.bitstream.h265_nal import (
 )
 from kilocam.media.bitstream.h265_pps import H265Pps
 from kilocam.media.bitstream.h265_ref_pic_sets import read_ref_pic_set
-from kilocam.media.bitstream.h265_sps import H265SliceContext
+from kilocam.media.bitstream.h265_sps import MAX_LONG_TERM, H265SliceContext
 
 _MAX_BYTES = 1024
 """Maximum number of bytes read; a header with all tables has about 300."""
 _IRAP = range(16, 24)
 _IDR = (H265NalKind.IDR_W_RADL, H265NalKind.IDR_N_LP)
 _MAX_REFS = 15
-_MAX_LONG_TERM = 32
 
 
 class H265SliceKind(IntEnum):
@@ -115,8 +114,8 @@ def _count_used_long_term(bits: BitReader, context: H265SliceContext) -> int:
     sps_flags = context.long_term_used
     from_sps = bits.ue() if sps_flags else 0
     count = from_sps + bits.ue()
-    if count > _MAX_LONG_TERM:
-        raise BitstreamError(f"{count} H.265 long-term pictures; {_MAX_LONG_TERM} is the limit")
+    if count > MAX_LONG_TERM:
+        raise BitstreamError(f"{count} H.265 long-term pictures; {MAX_LONG_TERM} is the limit")
     used = 0
     for number in range(count):
         if number < from_sps:

@@ -22,7 +22,7 @@ _MAX_SIDE = 16_888
 """Maximum width and height in luma samples at level 6.2: the root of 8 x 35,651,584 (section
 A.4.1)."""
 _MAX_SETS = 64
-_MAX_LONG_TERM = 32
+MAX_LONG_TERM = 32
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -203,8 +203,8 @@ def _read_ref_pic_sets(bits: BitReader) -> tuple[RefPicSet, ...]:
 
 
 def _read_long_term_flags(bits: BitReader, poc_lsb_bits: int) -> tuple[bool, ...]:
-    if (count := bits.ue()) > _MAX_LONG_TERM:
-        raise BitstreamError(f"{count} H.265 long-term pictures; {_MAX_LONG_TERM} is the limit")
+    if (count := bits.ue()) > MAX_LONG_TERM:
+        raise BitstreamError(f"{count} H.265 long-term pictures; {MAX_LONG_TERM} is the limit")
     return tuple(bool(bits.u(poc_lsb_bits + 1) & 1) for _ in range(count))
 
 
