@@ -36,11 +36,8 @@ async def load_privacy_switches(documents: DocumentStore, tenant: str) -> Privac
 @contextmanager
 def switching_off(names: frozenset[str]) -> Iterator[None]:
     """At a site: what the central server has switched off is off during one of its requests."""
-    token = _switched_off.set(names)
-    try:
+    with _switched_off.set(names):
         yield
-    finally:
-        _switched_off.reset(token)
 
 
 class ChosenTimeZone(Document):

@@ -61,12 +61,12 @@ def _raise_if_cancelled() -> None:
         raise asyncio.CancelledError
 
 
+@dataclass(eq=False)
 class BusSession:
     """One connection; `lost` is set when it has ended."""
 
-    def __init__(self, client: Client) -> None:
-        self.client = client
-        self.lost = asyncio.Event()
+    client: Client
+    lost: asyncio.Event = field(default_factory=asyncio.Event)
 
 
 class BusConnection:

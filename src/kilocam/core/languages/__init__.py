@@ -62,11 +62,8 @@ def use_language(code: str) -> Iterator[None]:
 
     English stands in for a language that Kilocam lacks.
     """
-    before = _language.set(code if code in language_paths() else ENGLISH)
-    try:
+    with _language.set(code if code in language_paths() else ENGLISH):
         yield
-    finally:
-        _language.reset(before)
 
 
 def _current_file() -> LanguageFile | None:

@@ -43,13 +43,11 @@ class ChatModel(Protocol):
 
     def name(self) -> str:
         """For users."""
-        ...
 
     async def chat(
         self, messages: Sequence[Message], tools: Sequence[ToolSpec], max_tokens: int
     ) -> ChatAnswer:
         """Return the next turn; raises `LlmError`, also for a text that was cut off."""
-        ...
 
 
 def text_message(role: str, text: str) -> Message:

@@ -4,7 +4,7 @@ import asyncio
 import uuid
 from collections.abc import AsyncGenerator, AsyncIterator, Sequence
 from contextlib import AbstractContextManager, asynccontextmanager
-from dataclasses import fields
+from dataclasses import dataclass, fields
 
 from kilocam.core.database import Row, TenantDatabase, Transaction, map_database_errors
 from kilocam.core.database.named_queries import load_queries
@@ -36,11 +36,11 @@ def _fragments() -> dict[str, str]:
 SQL = load_queries("kilocam.core.operations", fragments=_fragments)
 
 
+@dataclass(eq=False)
 class OperationStore:
     """All methods raise `OperationsUnavailable`, and `OperationNotFound` for an unknown tenant."""
 
-    def __init__(self, database: TenantDatabase) -> None:
-        self.database = database
+    database: TenantDatabase
 
     @asynccontextmanager
     async def transaction(self, tenant: str) -> AsyncIterator[Transaction]:

@@ -13,11 +13,8 @@ _added_masks = ContextVar[Mapping[CameraKey, Redactions]]("added_masks")
 @contextmanager
 def adding_masks(masks: Mapping[CameraKey, Redactions]) -> Iterator[None]:
     """At a site: let the masks of the central server count as its own during one request."""
-    token = _added_masks.set(masks)
-    try:
+    with _added_masks.set(masks):
         yield
-    finally:
-        _added_masks.reset(token)
 
 
 def added_masks() -> Mapping[CameraKey, Redactions]:

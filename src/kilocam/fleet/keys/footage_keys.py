@@ -35,11 +35,11 @@ _RETRY_S = 1.0
 _log = logging.getLogger(__name__)
 
 
+@dataclass(frozen=True, slots=True)
 class KeyFolder:
     """The files of the encrypted keys. Several processes use them at once."""
 
-    def __init__(self, path: Path) -> None:
-        self.path = path
+    path: Path
 
     def tenants(self) -> list[str]:
         """Tenants with keys, and erased ones."""

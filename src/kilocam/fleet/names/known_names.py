@@ -1,12 +1,12 @@
 """The names that a tenant knows: of enrolled people, and of the plates on its lists."""
 
-from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Self
 from unicodedata import normalize
 
+from kilocam.core import group_values
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.plates import KnownPlate, KnownPlates, PlateFilter, name_words
 
@@ -70,11 +70,8 @@ class KnownPeople:
     @cached_property
     def by_name(self) -> Mapping[str, Sequence[str]]:
         """The ids for the `name_key` of each name, and of each part of a name."""
-        found = defaultdict(list)
-        for id_, name in self.names.items():
-            for key in _spellings(name):
-                found[key].append(id_)
-        return dict(found)
+        pairs = ((key, id_) for id_, name in self.names.items() for key in _spellings(name))
+        return dict(group_values(pairs))
 
 
 NO_PEOPLE = KnownPeople()
