@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Sequence
 from pathlib import Path
 
-from kilocam.core import CameraKey, CameraSession, Piece
+from kilocam.core import CameraKey, CameraSession, Piece, group_values
 from kilocam.core.errors import undo_on_error
 from kilocam.recording.footage_server import protocol
 from kilocam.recording.footage_server.errors import (
@@ -208,10 +208,12 @@ class UnsealedFileClient:
         max_age_s = _OWNERS_S if camera in self._owners else _UNKNOWN_OWNER_S
         if len(self._sockets) > 1 and time.monotonic() - self._owners_s > max_age_s:
             answers = self._ask(self._sockets, protocol.encode_line({"op": "cameras"}))
-            self._owners, self._owners_s = {}, time.monotonic()
-            for path, answer in answers.items():
-                for each in answer.get("cameras", ()):
-                    self._owners.setdefault(each, []).append(path)
+            self._owners_s = time.monotonic()
+            self._owners = group_values(
+                (each, path)
+                for path, answer in answers.items()
+                for each in answer.get("cameras", ())
+            )
         return self._owners.get(camera, self._sockets)
 
     def _ask(self, recorders: Iterable[Path], request: bytes) -> dict[Path, protocol.Json]:

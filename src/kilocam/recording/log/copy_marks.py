@@ -4,10 +4,9 @@ A mark is an empty file `copied/NAME` in the storage path. The process that copi
 Retention reads them, and so needs neither that process nor the store.
 """
 
-import os
 from pathlib import Path
 
-from kilocam.recording.log.file_names import FileName
+from kilocam.recording.log.file_names import FileName, read_directory
 
 _FOLDER = "copied"
 
@@ -19,10 +18,7 @@ def is_copied(path: Path, name: FileName) -> bool:
 
 def list_marks(path: Path) -> set[str]:
     """The names of the marked files of a storage path, including deleted ones."""
-    try:
-        return set(os.listdir(path / _FOLDER))  # noqa: PTH208 - no Path object for each name
-    except FileNotFoundError:
-        return set()
+    return set(read_directory(path / _FOLDER))
 
 
 def add_mark(path: Path, name: str) -> None:

@@ -350,11 +350,15 @@ class LogWriter:
 
     def where(self, key: CameraKey, from_us: int, to_us: int) -> UnsealedFileList:
         """Index entries of a camera in the unsealed files, with all of its sessions."""
-        files = []
-        for file in self._disk_writers.files():
-            touching = tuple(file.index.entries_between(key, from_us, to_us))
-            files.append(UnsealedFile(path=file.path, epoch=file.epoch, entries=touching))
-        return UnsealedFileList(files=tuple(files))
+        files = tuple(
+            UnsealedFile(
+                path=file.path,
+                epoch=file.epoch,
+                entries=tuple(file.index.entries_between(key, from_us, to_us)),
+            )
+            for file in self._disk_writers.files()
+        )
+        return UnsealedFileList(files=files)
 
     def camera_keys(self) -> list[CameraKey]:
         """The cameras that this writer knows."""

@@ -124,7 +124,7 @@ class MachineWatcher:
 
     async def _watch(self, machine: RemoteMachine) -> None:
         failures = 0
-        try:
+        with contextlib.closing(machine):
             while True:
                 try:
                     async with machine.connection() as connection:
@@ -142,8 +142,6 @@ class MachineWatcher:
                 failures += 1
                 self._probed(machine)
                 await asyncio.sleep(self._every_s / 2)
-        finally:
-            machine.close()
 
     async def _probe(self, machine: RemoteMachine, connection: Connection) -> None:
         machine.map = await _fetch_map(machine, connection, machine) or machine.map

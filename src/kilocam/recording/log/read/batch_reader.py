@@ -6,7 +6,7 @@ as much as reading a key frame. Here a batch of requests shares these steps.
 
 import os
 from collections.abc import Callable, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from operator import itemgetter
 from pathlib import Path
 from typing import NamedTuple
@@ -105,8 +105,7 @@ class BatchReader:
             for file in listing.active
             if file.name.recorder not in silent
         ]
-        files = _OpenFiles(self._cache)
-        try:
+        with closing(_OpenFiles(self._cache)) as files:
             for number, (key, from_us, to_us) in enumerate(ranges):
                 with suppress(OSError, FormatError):
                     entries = [
@@ -118,8 +117,6 @@ class BatchReader:
                         if by_range[number]:
                             entries += [_FileEntries(path, files.fd(path), epoch, by_range[number])]
                     found[number] = self._footage(entries, key, from_us, to_us)
-        finally:
-            files.close()
         return found
 
     def _footage(

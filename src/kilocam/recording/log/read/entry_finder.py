@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kilocam.core import CameraKey, Gap, Span, format_time, merge_spans, now_us
+from kilocam.core import CameraKey, Gap, Span, format_time, group_values, merge_spans, now_us
 from kilocam.recording.log.errors import FootageAway
 from kilocam.recording.log.format import RecordKind
 from kilocam.recording.log.index import JITTER_TOLERANCE_US, IndexEntry
@@ -123,11 +123,13 @@ class CopyFinder:
     def _search(self, key: CameraKey, from_us: int) -> None:
         self._searched = Span(start_us=from_us, end_us=from_us + _COPIES_US)
         found = self._finder.ask(self._finder.sources, key, from_us, self._searched.end_us)
-        self._away, self._copies = [*found.away, *found.unreported], {}
-        for file in found.files:
-            for entry in file.entries:
-                if entry.kind == RecordKind.PIECE:
-                    self._copies.setdefault((file.epoch, entry.sequence), []).append((file, entry))
+        self._away = [*found.away, *found.unreported]
+        self._copies = group_values(
+            ((file.epoch, entry.sequence), (file, entry))
+            for file in found.files
+            for entry in file.entries
+            if entry.kind == RecordKind.PIECE
+        )
 
 
 def _widened_holes(footage: list[Span], low: int, high: int) -> list[Span]:

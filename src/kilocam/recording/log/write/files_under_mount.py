@@ -62,7 +62,7 @@ def move_files_under_mount(
     It waits for files that are still in use, and while the disk is full.
     """
     moved, wait_s = 0, _FIRST_WAIT_S
-    try:
+    with contextlib.closing(hidden):
         while names := _files_under_mount(hidden, path):
             try:
                 for name in names:
@@ -85,8 +85,6 @@ def move_files_under_mount(
             _log.warning(
                 "storage path %s: %d files hidden by the mount were moved to the disk", path, moved
             )
-    finally:
-        hidden.close()
 
 
 def _files_under_mount(hidden: OpenDirectory, path: Path) -> list[FileName]:
