@@ -71,9 +71,11 @@ def _lacks_sub_stream(url: str, detect_url: str) -> bool:
 
 
 def _cameras_without_sub_stream(client: ApiClient, tenant: str | None) -> Iterator[dict[str, Any]]:
-    for camera in client.pages("/v1/cameras", tenant=tenant):
-        if camera["enabled"] and _lacks_sub_stream(camera["url"], camera["detect_url"]):
-            yield camera
+    return (
+        camera
+        for camera in client.pages("/v1/cameras", tenant=tenant)
+        if camera["enabled"] and _lacks_sub_stream(camera["url"], camera["detect_url"])
+    )
 
 
 def examine_sub_streams(settings: Settings, data: Path) -> Iterator[CheckResult]:

@@ -2,12 +2,11 @@
 
 import asyncio
 import contextlib
-import dataclasses
 import secrets
 import socket
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextvars import ContextVar
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from functools import partial
 from typing import Protocol
 
@@ -69,11 +68,8 @@ _RULE_SOURCE = ContextVar[RuleSource | None]("network rule", default=None)
 @contextlib.contextmanager
 def limit_connections(source: RuleSource | None) -> Iterator[None]:
     """Apply a rule to each `TcpDialler` that is used inside, also by tasks that are made inside."""
-    token = _RULE_SOURCE.set(source)
-    try:
+    with _RULE_SOURCE.set(source):
         yield
-    finally:
-        _RULE_SOURCE.reset(token)
 
 
 class Dialler(Protocol):
@@ -387,7 +383,7 @@ class _Attempt:
             handshake=handshake,
             source=handshake.url,
             sdp=playing.sdp,
-            tracks=tuple(Track(**dataclasses.asdict(setup)) for setup in media),
+            tracks=tuple(Track(**asdict(setup)) for setup in media),
             rest=rest,
             transport=self._opener.transport + "+tls" * handshake.tls + "+srtp" * has_srtp,
             fingerprint=self._opener.fingerprint,

@@ -3,7 +3,7 @@
 import asyncio
 import secrets
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager, closing, suppress
 
 from kilocam.cameras.ingest import CameraConnection, ConnectFailed
 from kilocam.cameras.onvif.errors import OnvifError, OnvifUnreachableError, OnvifUnsupportedError
@@ -128,7 +128,7 @@ async def open_speaker(
     connection = await search.run(addresses)
     if connection is None:
         raise search.explain(name)
-    try:
+    with closing(connection):
         speaker = CameraSpeaker(connection)
         listening = asyncio.create_task(speaker.listen())
         try:
@@ -136,8 +136,6 @@ async def open_speaker(
         finally:
             listening.cancel()
             await asyncio.wait({listening})
-    finally:
-        connection.close()
 
 
 class _SpeakerSearch:

@@ -7,7 +7,7 @@ never has to connect to this machine.
 import asyncio
 import contextlib
 import time
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import Self
 from xml.etree.ElementTree import Element
@@ -41,6 +41,7 @@ STATES_EVERY_S = 15.0
 _MAX_DETECTOR_COUNT = 1024
 
 
+@dataclass(eq=False)
 class SubscriptionBackoff:
     """Spaces out the subscriptions of a camera while they fail. Times are monotonic.
 
@@ -49,9 +50,8 @@ class SubscriptionBackoff:
         next_s: the earliest time for the next one.
     """
 
-    def __init__(self) -> None:
-        self.failures = 0
-        self.next_s = 0.0
+    failures: int = 0
+    next_s: float = 0.0
 
     def succeeded(self) -> None:
         """The present subscription works."""

@@ -59,16 +59,14 @@ class CameraBehaviour:
     jump_us: int = 0
 
 
+@dataclass(slots=True)
 class _TrackState:
     """The next numbers for a track's packets."""
 
-    __slots__ = ("channel", "origin", "seq")
-
-    def __init__(self) -> None:
-        self.channel = 0
-        self.seq = 0
-        self.origin = 0
-        """Timestamp at the start of the loop, and SSRC, as one 64-bit number."""
+    channel: int = 0
+    seq: int = 0
+    origin: int = 0
+    """Timestamp at the start of the loop, and SSRC, as one 64-bit number."""
 
 
 class Player:

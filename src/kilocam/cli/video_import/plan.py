@@ -290,7 +290,9 @@ def _describe_origin(start: StartCandidate) -> str:
 
 def _first_overlap(files: Sequence[PlannedFile]) -> str:
     """The names of two files that show the same time; empty if there are none."""
-    for before, after in pairwise(files):
-        if before.start_us + before.duration_us - after.start_us >= _MAX_OVERLAP_US:
-            return f"{before.name} and {after.name}"
-    return ""
+    overlaps = (
+        f"{before.name} and {after.name}"
+        for before, after in pairwise(files)
+        if before.start_us + before.duration_us - after.start_us >= _MAX_OVERLAP_US
+    )
+    return next(overlaps, "")

@@ -9,7 +9,7 @@ import math
 import socket
 from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator, Iterator, Sequence
-from contextlib import aclosing, asynccontextmanager
+from contextlib import aclosing, asynccontextmanager, closing
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
@@ -86,13 +86,11 @@ async def open_replay(
         if error.status == INVALID_RANGE:
             raise NothingRecorded("its card has no recording of this time") from None
         raise ReplayFailed(f"the replay does not start: {error}") from None
-    try:
+    with closing(connection):
         if not any(track.media == "video" for track in connection.tracks):
             raise ReplayFailed("its recording has no video; check what the camera records")
         async with aclosing(_frames(connection, from_us, until_us, options)) as frames:
             yield connection, frames
-    finally:
-        connection.close()
 
 
 def format_clock(at_us: int) -> str:

@@ -20,10 +20,10 @@ from kilocam.cameras.onvif import (
     OnvifFaultError,
     OnvifLoginError,
     OnvifUnsupportedError,
+    read_profiles,
 )
 from kilocam.cameras.onvif.channel_filter import ChannelFilter
 from kilocam.cameras.onvif.detection_joiner import DetectionJoiner
-from kilocam.cameras.onvif.profiles import read_profiles
 from kilocam.cameras.onvif.service.event_writer import CameraEventWriter
 from kilocam.cameras.onvif.subscription import PullPoint, SubscriptionBackoff
 from kilocam.cameras.types.card_fills import CardReport

@@ -40,26 +40,23 @@ class SimulatedPtz:
         pans: false for a fixed camera with a zoom lens.
     """
 
-    def __init__(
-        self, device: SimulatedDevice, now_s: Callable[[], float] = time.monotonic
-    ) -> None:
+    def __init__(self, device: SimulatedDevice) -> None:
         self.presets: dict[str, tuple[str, HeadVector]] = {}
         self.obeys_timeout = True
         self.pans = True
         self._device = device
-        self._now_s = now_s
         self._position = self._velocity = HeadVector()
         self._since_s = self._until_s = 0.0
 
     @property
     def velocity(self) -> HeadVector:
         """The present speeds."""
-        return self._velocity if self._now_s() < self._until_s else HeadVector()
+        return self._velocity if time.monotonic() < self._until_s else HeadVector()
 
     @property
     def position(self) -> HeadVector:
         """The present position."""
-        seconds = min(self._now_s(), self._until_s) - self._since_s
+        seconds = min(time.monotonic(), self._until_s) - self._since_s
         moved = zip(self._position, self._velocity, (-1, -1, 0), strict=True)
         return HeadVector(*(max(low, min(1, at + v * _SPEED * seconds)) for at, v, low in moved))
 
@@ -122,7 +119,7 @@ class SimulatedPtz:
 
     def _rest_at(self, position: HeadVector) -> str:
         self._position, self._velocity = position, HeadVector()
-        self._since_s = self._until_s = self._now_s()
+        self._since_s = self._until_s = time.monotonic()
         return ""
 
     def _write_presets(self, _request: SoapRequest) -> str:

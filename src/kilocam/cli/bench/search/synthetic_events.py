@@ -16,8 +16,7 @@ import numpy as np
 import numpy.typing as npt
 
 from kilocam.analysis import Contribution, StageCount, TimedBox, WindowResult, event_id
-from kilocam.core import DAY_US, HOUR_US, CameraKey, Window
-from kilocam.core.bus import StreamPosition
+from kilocam.core import DAY_US, HOUR_US, CameraKey, StreamPosition, Window
 from kilocam.events import EventFilter
 from kilocam.events.kinds.analysis_results import ObjectEmbedding
 
