@@ -19,6 +19,7 @@ import typing
 import warnings
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
+from enum import EnumType
 from pathlib import Path
 from typing import Any
 
@@ -219,6 +220,8 @@ def _client() -> Iterator[tuple[str, dict[str, Any]]]:
 
 def arguments(found: object) -> dict[str, Any]:
     """The parameters of a function or class, and those that must be given."""
+    if isinstance(found, EnumType):  # its own signature hides the call that earlier Pythons showed
+        found = EnumType.__call__.__get__(found)
     try:
         parameters = inspect.signature(found).parameters.values() if callable(found) else ()
     except ValueError:
