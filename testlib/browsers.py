@@ -21,8 +21,9 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any, Protocol
-from urllib.request import Request, urlopen
+from urllib.request import Request
 
+from testlib.http_calls import urlopen
 from testlib.requirements import find_chromium, find_webkit, require
 from websockets.sync.client import ClientConnection, connect
 

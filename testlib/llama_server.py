@@ -3,12 +3,12 @@
 import shutil
 import subprocess
 import sys
-import urllib.request
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from testlib.gguf_files import write_picture_model, write_text_model
+from testlib.http_calls import urlopen
 from testlib.large_models import large_models_directory
 from testlib.ports import free_port
 from testlib.recorder_harness import wait_until
@@ -38,7 +38,7 @@ def llama_server(model: str = VISION_MODEL) -> Iterator[str]:
 
         def is_ready() -> bool:
             assert server.poll() is None, "llama-server has ended"
-            with suppress(OSError), urllib.request.urlopen(f"http://127.0.0.1:{port}/health"):
+            with suppress(OSError), urlopen(f"http://127.0.0.1:{port}/health"):
                 return True
             return False
 

@@ -10,8 +10,8 @@ import signal
 import subprocess
 from contextlib import ExitStack, suppress
 from pathlib import Path
-from urllib.request import urlopen
 
+from testlib.http_calls import urlopen
 from testlib.ports import free_ports
 from testlib.process_tree import process_family, signal_processes
 from testlib.recorder_harness import wait_until

@@ -28,6 +28,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
+from testlib.http_calls import urlopen
 from testlib.process_tree import (
     ProcessTree,
     process_family,
@@ -230,7 +231,7 @@ class RunningKilocam(ProcessTree):
         request = urllib.request.Request(
             self.url + path, headers={"Authorization": f"Bearer {token or self.token}"}
         )
-        with urllib.request.urlopen(request, timeout=_CALL_S) as answer:
+        with urlopen(request, timeout=_CALL_S) as answer:
             body: bytes = answer.read()
             return body
 
@@ -245,16 +246,13 @@ class RunningKilocam(ProcessTree):
             data=json.dumps(body).encode(),
             headers={"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"},
         )
-        with urllib.request.urlopen(request, timeout=seconds) as answer:
+        with urlopen(request, timeout=seconds) as answer:
             return json.load(answer)
 
     def answers(self, path: str) -> bool:
         """Whether a GET succeeds now."""
         try:
             self.get(path)
-        except urllib.error.HTTPError as refusal:
-            refusal.close()
-            return False
         except OSError:
             return False
         return True
@@ -271,9 +269,7 @@ class RunningKilocam(ProcessTree):
         path = f"/v1/cameras/cam{camera}/hls/index.m3u8?{between(last_s, 2)}"
         lines = self.get(path).decode().splitlines()
         segment = next(line for line in lines if line and not line.startswith("#"))
-        with urllib.request.urlopen(
-            urllib.parse.urljoin(self.url + path, segment), timeout=_CALL_S
-        ) as answer:
+        with urlopen(urllib.parse.urljoin(self.url + path, segment), timeout=_CALL_S) as answer:
             body: bytes = answer.read()
             return body
 

@@ -7,6 +7,7 @@ from contextlib import suppress
 
 import pytest
 from testlib.cluster import Machine, running_cluster
+from testlib.http_calls import urlopen
 from testlib.recorder_harness import wait_until
 from testlib.running_kilocam import between
 
@@ -21,7 +22,7 @@ ENCRYPT = "[storage]\nencrypt = true\n"
 def plays(api: Machine, token: str) -> bool:
     url = f"{api.url}/v1/cameras/door/clip.mp4?tenant=acme&{between(60, 0)}"
     request = urllib.request.Request(url, headers={"Authorization": f"Bearer {token}"})
-    with suppress(OSError), urllib.request.urlopen(request, timeout=30) as answer:
+    with suppress(OSError), urlopen(request, timeout=30) as answer:
         return b"mdat" in answer.read()
     return False
 

@@ -9,6 +9,7 @@ import urllib.request
 import pytest
 from playwright.sync_api import Browser, expect
 from testlib.cluster import Machine, running_cluster
+from testlib.http_calls import urlopen
 from testlib.recorder_harness import camera_id, wait_until
 from websockets.sync.client import connect
 
@@ -35,11 +36,10 @@ class Viewer:
         url = f"{self.api.url}/v1/cameras/{CAMERA}/snapshot.jpg?at={format_time(at_us)}"
         request = urllib.request.Request(url, headers=self.headers)
         try:
-            with urllib.request.urlopen(request, timeout=60) as answer:
+            with urlopen(request, timeout=60) as answer:
                 return answer.status, answer.read()
         except urllib.error.HTTPError as error:
-            with error:
-                return error.code, error.read()
+            return error.code, error.read()
 
     def export(self, name: str) -> str:
         """The output of `kilocam export`, without the settings file, for all footage so far."""

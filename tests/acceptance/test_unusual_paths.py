@@ -13,6 +13,7 @@ from http.cookiejar import CookieJar
 from pathlib import Path
 
 import pytest
+from testlib.http_calls import urlopen
 from testlib.page_user import KilocamProcess
 from testlib.postgres import open_directory
 from testlib.recorder_harness import wait_until
@@ -113,7 +114,7 @@ def test_new_sign_in_link_works_once(installed: UnusualPath) -> None:
     with browser.open(f"{installed.url}/v1/session", timeout=20) as answer:
         assert json.load(answer)["role"] == "admin"
     with pytest.raises(urllib.error.HTTPError, match="401"):
-        urllib.request.urlopen(link, timeout=20)
+        urlopen(link, timeout=20)
     assert installed.kilocam("link").stdout.strip() != link
 
 

@@ -29,8 +29,7 @@ def _freeze_queue_then_both_then_database(it: RunningKilocam) -> None:
             _viewers_are_served(it)
             with pytest.raises(urllib.error.HTTPError) as caught:
                 it.get("/v1/cameras/cam0/footage", token=STRANGER)
-            with caught.value as refusal:
-                assert refusal.code == 503
+            assert caught.value.code == 503
             it.wait_dead("nats", nats)
             _viewers_are_served(it)
             queue.close()

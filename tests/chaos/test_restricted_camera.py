@@ -9,6 +9,7 @@ import time
 import urllib.request
 
 import pytest
+from testlib.http_calls import urlopen
 from testlib.running_kilocam import running_kilocam
 
 pytestmark = pytest.mark.full
@@ -29,7 +30,7 @@ def add_camera(it, token, url):
         json.dumps({"id": "door", "url": url}).encode(),
         {"Authorization": f"Bearer {token}", "Content-Type": "application/json"},
     )
-    urllib.request.urlopen(request, timeout=60).close()
+    urlopen(request, timeout=60).close()
 
 
 def listed(it, *options):

@@ -12,6 +12,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from urllib.request import HTTPCookieProcessor, OpenerDirector, Request, build_opener
 
+from testlib.http_calls import urlopen
+
 _READY_S = 240.0
 
 
@@ -39,7 +41,7 @@ class Server:
                 **headers,
             },
         )
-        with self.opener.open(request, timeout=60) as answer:
+        with urlopen(request, timeout=60, opener=self.opener) as answer:
             return answer.read()
 
     def get(self, path):

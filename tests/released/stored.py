@@ -78,8 +78,7 @@ def _status(server, path, body):
     try:
         server.send(path, body)
     except HTTPError as error:
-        with error:
-            return error.code
+        return error.code
     return 200
 
 

@@ -120,7 +120,8 @@ class ApiClient:
             with self._opener.open(request, timeout=wait_s) as answer:
                 text, media_type = answer.read(), answer.headers.get_content_type()
         except urllib.error.HTTPError as error:
-            raise ServerError(_detail(error), error.code) from None
+            with error:
+                raise ServerError(_detail(error), error.code) from None
         except (OSError, HTTPException) as error:
             reason = getattr(error, "reason", error)
             raise ServerError(

@@ -12,9 +12,10 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 from urllib.error import HTTPError
-from urllib.request import Request, urlopen
+from urllib.request import Request
 
 from testlib.footage import Change, FootageSpec, Loss, Outage, Truth, store_footage
+from testlib.http_calls import urlopen
 from testlib.page_user import BOOT_S, REFUSED, KilocamProcess
 from testlib.postgres import open_directory
 from testlib.process_tree import ProcessTree

@@ -24,5 +24,4 @@ def test_line_for_parcels_is_refused(system: RunningSystem) -> None:
     line = {"kind": "line", "line": [[0, 0], [1, 1]], "classes": ["package"]}
     with pytest.raises(HTTPError) as refusal:
         asked(system, "PUT", "rules/door", line)
-    with refusal.value as answer:
-        assert (answer.code, b"draw a zone" in answer.read()) == (422, True)
+    assert (refusal.value.code, b"draw a zone" in refusal.value.read()) == (422, True)

@@ -6,11 +6,12 @@ from collections.abc import Iterator
 from itertools import combinations
 from typing import Any
 from urllib.error import HTTPError
-from urllib.request import Request, urlopen
+from urllib.request import Request
 
 import pytest
 from playwright.sync_api import Page, expect
 from testlib.accessibility import find_serious_faults
+from testlib.http_calls import urlopen
 from tests.acceptance.page.screen import (
     DESKTOP,
     PHONE,

@@ -1,10 +1,11 @@
 """Signing in and out, by a link and by a token."""
 
 from urllib.error import HTTPError
-from urllib.request import Request, urlopen
+from urllib.request import Request
 
 import pytest
 from playwright.sync_api import expect
+from testlib.http_calls import urlopen
 from tests.acceptance.page.screen import FIELD, PHONE, WIDER, NewPage
 from tests.acceptance.page.shared_system import RunningSystem
 

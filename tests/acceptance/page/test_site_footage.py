@@ -4,11 +4,12 @@ import json
 from collections.abc import Iterator
 from typing import Any
 from urllib.error import HTTPError
-from urllib.request import Request, urlopen
+from urllib.request import Request
 from uuid import uuid4
 
 import pytest
 from playwright.sync_api import Page, expect
+from testlib.http_calls import urlopen
 from tests.acceptance.page.screen import eventually, grab, numbers_while_grabbed, open_camera
 from tests.acceptance.page.shared_system import RunningSystem
 

@@ -2,11 +2,11 @@
 
 import itertools
 import re
-from urllib.request import urlopen
 
 import pytest
 from playwright.sync_api import Page, expect
 from testlib.accessibility import find_serious_faults
+from testlib.http_calls import urlopen
 from tests.acceptance.page.large_fleet import FROZEN, OFFLINE, pretend_cameras
 from tests.acceptance.page.screen import (
     CUT_NAMES,
