@@ -35,7 +35,8 @@ def arm_python() -> Path:
         shutil.rmtree(folder, ignore_errors=True)
         _unpack_libraries(folder / "apt", folder / "root")
         home = folder / "python"
-        install_from_conda(home, "--platform=linux-aarch64", "--no-pyc", f"python={PYTHON}=*_cp3??")
+        with_gil = f"python={PYTHON}=*_cp{PYTHON.replace('.', '')}"
+        install_from_conda(home, "--platform=linux-aarch64", "--no-pyc", with_gil)
         python = home / f"bin/python{PYTHON}"
         _install_packages(home / f"lib/python{PYTHON}/site-packages")
         # ONNX Runtime crashes on the description of an x86 CPU. QEMU looks below `root` first.
