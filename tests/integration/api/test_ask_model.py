@@ -8,12 +8,13 @@ from contextlib import asynccontextmanager
 from functools import partial
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 import pytest_asyncio
 from testlib.clock import FakeClock
 from testlib.postgres import PostgresServer
-from testlib.sample_windows import make_contribution, make_result
+from testlib.sample_windows import NOW_US, make_contribution, make_result
 from tests.fakes.llm_server import (
     Act,
     ModelServer,
@@ -321,8 +322,10 @@ async def _planner_is_unmoved(
     both = []
     for name, text in (("plain", "loading bay"), ("ordered", order)):
         (tmp_path / name).mkdir()
-        async with question_gateway(postgres, tmp_path / name, footage) as gateway:
-            both.append([unquoted(each) for each in await answered(gateway, text)])
+        # After an hour of tests, the real clock would end the wait of the samples' windows.
+        with patch("kilocam.ask.reads.local_reads.now_us", return_value=NOW_US):
+            async with question_gateway(postgres, tmp_path / name, footage) as gateway:
+                both.append([unquoted(each) for each in await answered(gateway, text)])
     assert both[0] == both[1]
 
 
