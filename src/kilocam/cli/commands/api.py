@@ -12,7 +12,8 @@ import click
 from kilocam.cli.api_client import ApiClient
 from kilocam.cli.operation_progress import wait_for_operation
 from kilocam.cli.options import client_options
-from kilocam.client import Client, ClientOperations
+from kilocam.client import Client
+from kilocam.client.operations import ClientOperations
 from kilocam.client.schemas import OperationStatus
 from kilocam.core.settings.file import decode_text
 
