@@ -13,7 +13,6 @@ pytestmark = [pytest.mark.full, pytest.mark.needs("ffmpeg", "models", "campus-fi
 ENCRYPT = "[storage]\nencrypt = true\n"
 
 
-@pytest.mark.timeout(1800)  # each of its waits may take 600 s
 def test_killed_import_ends_like_an_undisturbed_one() -> None:
     checks = import_kills.measure(minutes=120, seed=2, encrypt=True)
     assert not import_kills.print_checks(checks)

@@ -113,7 +113,7 @@ def test_inversions_count_windows_out_of_order() -> None:
     assert analysis_outage.inverted_share([("a", 0), ("b", ten_s)]) == 0
 
 
-@pytest.mark.full(alone=True)
+@pytest.mark.full
 @pytest.mark.timeout(2400)
 def test_ten_minutes_of_killing_and_freezing_lose_nothing() -> None:
     result = analysis_chaos.prove(100, 600, seed=2)

@@ -115,12 +115,8 @@ class Home:
     ("model", "options"),
     [
         pytest.param(scripted_model, ["--roles", "recorder,control,api"], id="without analysis"),
-        # The page's test gives the model a minute, for which it needs a core of its own.
         pytest.param(
-            llama_server,
-            [],
-            id="whole",
-            marks=[pytest.mark.full(alone=True), pytest.mark.needs("llama.cpp")],
+            llama_server, [], id="whole", marks=[pytest.mark.full, pytest.mark.needs("llama.cpp")]
         ),
     ],
 )

@@ -172,7 +172,7 @@ def test_chart_matches_program_and_image():
     assert f"USER {pod['runAsUser']}:{pod['fsGroup']}\n" in (DEPLOY / "Dockerfile").read_text()
 
 
-@pytest.mark.full(alone=True)
+@pytest.mark.full
 @pytest.mark.timeout(900)
 def test_pods_work_together():
     subprocess.run([sys.executable, "-m", "bench.helm_chart"], cwd=DEPLOY.parent, check=True)
