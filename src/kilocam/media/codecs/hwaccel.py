@@ -18,6 +18,7 @@ from contextlib import suppress
 from dataclasses import asdict, dataclass
 from fractions import Fraction
 from functools import cache
+from pathlib import Path
 from typing import Literal
 
 import av
@@ -214,7 +215,9 @@ def main() -> None:
         _try(device)
 
 
-def _try(device: str) -> None:
+def _try(device: str, graphics: Path = Path("/dev/dri")) -> None:
+    if device == "qsv" and not any(graphics.glob("renderD*")):
+        return  # its decoders would open, and making their test video takes seconds
     opener = device_decoder(device, alone=True)
     for codec, entry in _PROBE_FORMATS.items():
         with suppress(*_UNABLE):

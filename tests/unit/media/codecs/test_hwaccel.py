@@ -90,6 +90,17 @@ def test_trials_continue_after_a_driver_crash() -> None:
     assert [trial.device for trial in trials] == [each for each in devices if each not in crashed]
 
 
+def test_quick_sync_is_measured_only_with_a_graphics_device(monkeypatch, tmp_path) -> None:
+    measured = []
+    monkeypatch.setattr(hwaccel, "device_decoder", lambda _device, alone: lambda _entry: None)
+    monkeypatch.setattr(hwaccel, "measure_device", lambda _, codec, __: measured.append(codec))
+    hwaccel._try("qsv", tmp_path)
+    assert measured == []
+    (tmp_path / "renderD128").touch()
+    hwaccel._try("qsv", tmp_path)
+    assert measured == ["hevc", "h264"]
+
+
 def test_missing_devices_are_skipped() -> None:
     found = subprocess.run(
         [*TRIAL_COMMAND, "v4l2m2m", "nowhere"], capture_output=True, check=True, timeout=60
