@@ -170,7 +170,8 @@ def _pid_if_running(pid: int) -> list[int]:
 def prove(cameras: int, seconds: float, seed: int, *, settling_s: float = 30.0) -> Result:
     """Run the test once."""
     result = Result(cameras=cameras, seconds=seconds, seed=seed)
-    with recording_kilocam(groups=camera_groups(cameras), roles=WITHOUT_ANALYSTS) as it:
+    groups = camera_groups(cameras)
+    with recording_kilocam(groups=groups, roles=WITHOUT_ANALYSTS, own_cpu_share=True) as it:
         recorder = it.pid("recorder-0")
         with analyst_machines(it, 2) as machines:
             time.sleep(settling_s)

@@ -25,7 +25,7 @@ from testlib.helm_chart import Manifest, prepare_pod, render, rendered_secrets, 
 from testlib.ledger_queries import find_sending_gaps
 from testlib.monitoring_files import ALERTS, dashboard_queries
 from testlib.ports import free_port
-from testlib.process_tree import process_family, signal_processes
+from testlib.process_tree import process_family, signal_processes, with_own_cpu_share
 from testlib.recorder_harness import process, wait_until
 from testlib.report import Check, at_most, parse_options, print_checks
 from testlib.s3 import S3Server
@@ -58,6 +58,8 @@ class Pod:
         (machine.data / "keys.json").unlink()  # a pod has only the secret
         self.command = prepare_pod(workload, self.name, secrets, machine.folder)
         argv = [*machine.enter, sys.executable, "-m", "kilocam", *self.command.args]
+        if "analyst" in self.name:  # a pod's request of CPU time holds at any priority
+            argv = with_own_cpu_share(argv)
         with machine.log.open("ab") as log:
             env = os.environ | self.command.env
             self.running = subprocess.Popen(argv, env=env, stdout=log, stderr=log)

@@ -40,6 +40,8 @@ _DAYS = "from=2021-03-04T00:00:00Z&to=2021-03-06T00:00:00Z"
 _WHILE_STORING = ("worker", "api-0", "all", "worker", "api-0")
 _WHILE_ANALYSING = ("analyst-0", "postgres", "all", "nats", "analyst-0")
 _WAIT_S = 600
+_POLL_S = 0.25
+"""The API has priority over the workers of the import."""
 
 
 def make_film(folder: Path, minutes: int) -> Path:
@@ -109,7 +111,7 @@ def _disturb(it: RunningKilocam, id_: str, chance: random.Random, settings: str)
         def has_advanced(beyond: float = reached) -> bool:
             return _has_ended(state := _state(it, id_)) or state.get("progress", 0) > beyond
 
-        wait_until(has_advanced, _WAIT_S, "progress")
+        wait_until(has_advanced, _WAIT_S, "progress", every_s=_POLL_S)
         time.sleep(chance.uniform(0, 0.5))
         if not _has_ended(state := _state(it, id_)):
             _kill(it, victim, settings)
@@ -147,7 +149,9 @@ def measure(*, minutes: int, seed: int, encrypt: bool) -> list[Check]:
             calm_bytes = sum(each.stat().st_size for each in footage.glob("*_import_*"))
             id_ = import_video(http, film, "shot", START, waits=False)["id"]
         kills = _disturb(it, id_, random.Random(seed), settings)
-        wait_until(lambda: _has_ended(_state(it, id_)), _WAIT_S, "the end of the import")
+        wait_until(
+            lambda: _has_ended(_state(it, id_)), _WAIT_S, "the import's end", every_s=_POLL_S
+        )
         print(calm, state := _state(it, id_), sep="\n")
         changed = [k for k in calm.keys() - {"camera", "link"} if calm[k] != state["result"].get(k)]
         events, pieces = _events(it, "calm"), _pieces(it, "calm")

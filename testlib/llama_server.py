@@ -2,7 +2,6 @@
 
 import shutil
 import subprocess
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -11,9 +10,9 @@ from testlib.gguf_files import write_picture_model, write_text_model
 from testlib.http_calls import urlopen
 from testlib.large_models import large_models_directory
 from testlib.ports import free_port
+from testlib.process_tree import with_own_cpu_share
 from testlib.recorder_harness import wait_until
 from testlib.requirements import find_program, require
-from testlib.s3 import DIE_WITH_PARENT
 
 from kilocam.analysis.model_catalogue.conversion.safetensors_file import SafetensorsFile
 from kilocam.analysis.model_catalogue.download.http_download import PATIENCE_S
@@ -29,12 +28,12 @@ def llama_server(model: str = VISION_MODEL) -> Iterator[str]:
     program = find_program("llama-server")
     folder, port = _converted_model(model), free_port()
     command = [
-        sys.executable, "-c", DIE_WITH_PARENT, program,
+        program,
         "--model", "text.gguf", *(["--mmproj", "picture.gguf"] if model == VISION_MODEL else []),
         "--host", "127.0.0.1", "--port", str(port), "--ctx-size", "4096", "--parallel", "1",
         "--threads", "1", "--no-warmup", "--offline",
     ]  # fmt: skip
-    with subprocess.Popen(command, cwd=folder) as server:
+    with subprocess.Popen(with_own_cpu_share(command), cwd=folder) as server:
 
         def is_ready() -> bool:
             assert server.poll() is None, "llama-server has ended"
