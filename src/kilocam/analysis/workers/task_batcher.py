@@ -19,6 +19,8 @@ from kilocam.core.cache import Cache
 _FEW_WORKERS = 4
 PATIENCE_S = 0.12
 """After this wait for its worker, a camera moves to a free one, and is decoded from a key frame."""
+_MAX_PASSED_S = 1.0
+"""So long after that, no later task goes first because its own worker is idle."""
 _MAX_OWN_BATCH = 3
 """The answers of a batch come together, and such a task may take long."""
 _MAX_CAMERAS = 20_000
@@ -51,18 +53,18 @@ class TaskBatcher[Task: WorkerTask, Outcome]:
         self._waiting_for_own: list[tuple[Task, asyncio.Future[Answer | None], int, float]] = []
         """Tasks with their worker, and the end of their patience."""
         self._batches = batches_per_worker(pool.options.workers)
-        self._waiting: deque[tuple[Task, asyncio.Future[Answer | None]]] = deque()
+        self._waiting: deque[tuple[Task, asyncio.Future[Answer | None], float]] = deque()
         self._unanswered = 0
         self._has_tasks = asyncio.Event()
 
     async def do(self, task: Task) -> Outcome:
         """Run a task; raises the errors of `WorkerPool.do`."""
         future: asyncio.Future[Answer | None] = asyncio.get_running_loop().create_future()
-        camera = self._camera_of(task)
+        camera, until_s = self._camera_of(task), future.get_loop().time() + PATIENCE_S
         if camera is not None and (pid := self._workers.get(camera)) is not None:
-            self._waiting_for_own.append((task, future, pid, future.get_loop().time() + PATIENCE_S))
+            self._waiting_for_own.append((task, future, pid, until_s))
         else:
-            self._waiting.append((task, future))
+            self._waiting.append((task, future, until_s))
         self._has_tasks.set()
         self._unanswered += 1
         try:
@@ -88,9 +90,8 @@ class TaskBatcher[Task: WorkerTask, Outcome]:
             if not taken:
                 # With a larger share, some workers would get none.
                 share = self._unanswered // (self._pool.size * self._batches)
-                taken = [
-                    self._waiting.popleft() for _ in range(min(share or 1, len(self._waiting)))
-                ]
+                count = min(share or 1, len(self._waiting))
+                taken = [self._waiting.popleft()[:2] for _ in range(count)]
             if not taken:
                 await self._wait_for_change()
             elif batch := [(task, future) for task, future in taken if not future.cancelled()]:
@@ -98,12 +99,15 @@ class TaskBatcher[Task: WorkerTask, Outcome]:
 
     def _take_own(self) -> tuple[int | None, list[tuple[Task, asyncio.Future[Answer | None]]]]:
         """Tasks whose worker is idle; else one that has waited for too long, for any worker."""
-        waiting = self._waiting_for_own
+        waiting, now_s = self._waiting_for_own, asyncio.get_running_loop().time()
         if not waiting or not self._pool.has_room:
             return None, []
-        pid = next((each[2] for each in waiting if self._pool.is_idle(each[2])), None)
+        if self._waiting and self._waiting[0][2] <= min(waiting[0][3], now_s - _MAX_PASSED_S):
+            return None, []
+        in_turn = waiting[:1] if waiting[0][3] <= now_s - _MAX_PASSED_S else waiting
+        pid = next((each[2] for each in in_turn if self._pool.is_idle(each[2])), None)
         taken = [each for each in waiting if each[2] == pid][:_MAX_OWN_BATCH]
-        if not taken and waiting[0][3] <= asyncio.get_running_loop().time():
+        if not taken and waiting[0][3] <= now_s:
             taken = waiting[:1]
         futures = {each[1] for each in taken}
         self._waiting_for_own = [each for each in waiting if each[1] not in futures]

@@ -1,6 +1,7 @@
 """Batches of tasks in real worker processes."""
 
 import asyncio
+from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -8,6 +9,7 @@ from tests.integration.analysis.workers.test_worker_pool import _pool, _task
 
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.analysis.errors import FootageError, WorkerError
+from kilocam.analysis.workers import task_batcher
 from kilocam.analysis.workers.task_batcher import TaskBatcher
 from kilocam.analysis.workers.worker_pool import PoolOptions
 
@@ -70,6 +72,36 @@ async def test_camera_stays_with_its_worker_unless_that_hangs(tmp_path: Path) ->
             while pool.is_idle(gate):
                 await asyncio.sleep(0.01)
             assert await worker_of("gate") == yard
+        finally:
+            for each in running:
+                each.cancel()
+            await asyncio.wait(running)
+
+
+@pytest.mark.parametrize("has_lost_worker", [False, True])
+async def test_cameras_with_a_worker_do_not_starve_another_one(
+    tmp_path: Path, monkeypatch, has_lost_worker: bool
+) -> None:
+    monkeypatch.setattr(task_batcher, "_MAX_PASSED_S", 0.2)
+    async with _pool(tmp_path) as pool:
+        batcher = TaskBatcher(pool, lambda task: task.key.camera)
+        running = [asyncio.create_task(batcher.run())]
+        looks = Counter[str]()
+
+        async def follow(camera: str) -> None:
+            while True:
+                await batcher.do(_task(camera))
+                looks[camera] += 1
+
+        try:
+            if has_lost_worker:
+                await batcher.do(_task("gate"))
+                await pool.stop_idle()
+            running += [asyncio.create_task(follow(f"yard{number}")) for number in range(8)]
+            async with asyncio.timeout(60):
+                while len(looks) < 8:
+                    await asyncio.sleep(0.01)
+                assert (await batcher.do(_task("gate"))).findings.window.camera == "gate"
         finally:
             for each in running:
                 each.cancel()
