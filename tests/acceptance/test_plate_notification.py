@@ -46,7 +46,7 @@ def test_rule_for_unknown_plates_notifies_once_for_each_unknown_car() -> None:
         cache_key=f"cars 1 {KNOWN} {UNKNOWN}",
     )
     with (
-        recording_kilocam(groups=[CameraGroup(source=film, phase_s=0)], own_cpu_share=True) as it,
+        recording_kilocam(groups=[CameraGroup(source=film, phase_s=0)]) as it,
         httpx.Client(base_url=it.url, timeout=90) as ann,
     ):
         invitation = it.post_json("/v1/users", {"name": "Ann", "role": "admin"})["link"]
