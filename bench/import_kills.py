@@ -22,7 +22,7 @@ from testlib.local_archive import open_local_archive
 from testlib.process_tree import process_family, signal_processes
 from testlib.recorder_harness import EVER, wait_until
 from testlib.report import Check, at_least, at_most, parse_options, print_checks
-from testlib.running_kilocam import RunningKilocam, running_kilocam
+from testlib.running_kilocam import POLL_S, RunningKilocam, running_kilocam
 from testlib.video_import import import_video
 
 from kilocam.analysis import cache_directory
@@ -40,8 +40,6 @@ _DAYS = "from=2021-03-04T00:00:00Z&to=2021-03-06T00:00:00Z"
 _WHILE_STORING = ("worker", "api-0", "all", "worker", "api-0")
 _WHILE_ANALYSING = ("analyst-0", "postgres", "all", "nats", "analyst-0")
 _WAIT_S = 600
-_POLL_S = 0.25
-"""The API has priority over the workers of the import."""
 
 
 def make_film(folder: Path, minutes: int) -> Path:
@@ -111,7 +109,7 @@ def _disturb(it: RunningKilocam, id_: str, chance: random.Random, settings: str)
         def has_advanced(beyond: float = reached) -> bool:
             return _has_ended(state := _state(it, id_)) or state.get("progress", 0) > beyond
 
-        wait_until(has_advanced, _WAIT_S, "progress", every_s=_POLL_S)
+        wait_until(has_advanced, _WAIT_S, "progress", every_s=POLL_S)
         time.sleep(chance.uniform(0, 0.5))
         if not _has_ended(state := _state(it, id_)):
             _kill(it, victim, settings)
@@ -150,7 +148,7 @@ def measure(*, minutes: int, seed: int, encrypt: bool) -> list[Check]:
             id_ = import_video(http, film, "shot", START, waits=False)["id"]
         kills = _disturb(it, id_, random.Random(seed), settings)
         wait_until(
-            lambda: _has_ended(_state(it, id_)), _WAIT_S, "the import's end", every_s=_POLL_S
+            lambda: _has_ended(_state(it, id_)), _WAIT_S, "the end of the import", every_s=POLL_S
         )
         print(calm, state := _state(it, id_), sep="\n")
         changed = [k for k in calm.keys() - {"camera", "link"} if calm[k] != state["result"].get(k)]
