@@ -54,6 +54,7 @@ class TaskBatcher[Task: WorkerTask, Outcome]:
         """Tasks with their worker, and the end of their patience."""
         self._batches = batches_per_worker(pool.options.workers)
         self._waiting: deque[tuple[Task, asyncio.Future[Answer | None], float]] = deque()
+        """Tasks for any worker, with the same time."""
         self._unanswered = 0
         self._has_tasks = asyncio.Event()
 
@@ -98,16 +99,20 @@ class TaskBatcher[Task: WorkerTask, Outcome]:
                 await self._send(batch, pid)
 
     def _take_own(self) -> tuple[int | None, list[tuple[Task, asyncio.Future[Answer | None]]]]:
-        """Tasks whose worker is idle; else one that has waited for too long, for any worker."""
+        """Tasks whose worker is idle; else one that has waited for too long, for any worker.
+
+        None of them passes an older task, of either list, that is `_MAX_PASSED_S` overdue.
+        """
         waiting, now_s = self._waiting_for_own, asyncio.get_running_loop().time()
         if not waiting or not self._pool.has_room:
             return None, []
-        if self._waiting and self._waiting[0][2] <= min(waiting[0][3], now_s - _MAX_PASSED_S):
+        until_s, overdue_s = waiting[0][3], now_s - _MAX_PASSED_S
+        if self._waiting and self._waiting[0][2] <= min(until_s, overdue_s):
             return None, []
-        in_turn = waiting[:1] if waiting[0][3] <= now_s - _MAX_PASSED_S else waiting
+        in_turn = waiting[:1] if until_s <= overdue_s else waiting
         pid = next((each[2] for each in in_turn if self._pool.is_idle(each[2])), None)
         taken = [each for each in waiting if each[2] == pid][:_MAX_OWN_BATCH]
-        if not taken and waiting[0][3] <= now_s:
+        if not taken and until_s <= now_s:
             taken = waiting[:1]
         futures = {each[1] for each in taken}
         self._waiting_for_own = [each for each in waiting if each[1] not in futures]
