@@ -9,7 +9,7 @@ from pathlib import Path
 
 from testlib.requirements import CHECKOUT, cache_of_tests, require
 
-COMMITS = {"0.3.0": "7f4599aa", "0.4.0": "08906f49"}
+COMMITS = {"0.3.0": "7f4599aa", "0.4.0": "08906f49", "0.5.0": "d5f66a16"}
 LAST_RELEASE = list(COMMITS)[-1]
 """The version that benchmarks must not fall behind."""
 

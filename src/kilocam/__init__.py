@@ -5,7 +5,7 @@ import sys
 
 from kilocam.released_names import ReleasedNames
 
-__version__ = "0.5.0"
+__version__ = "0.6.0.dev0"
 
 # ONNX Runtime reports to its makers unless this is set before it is loaded. Every process of
 # Kilocam imports this package first, and its children inherit the variable.
