@@ -6,13 +6,14 @@ time around it (`reach_us`). So a minute can be evaluated again at any time.
 
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from itertools import pairwise
 
 from kilocam.core.types.camera_rules import Crowd, LeftObject, Rule, Zone
 from kilocam.core.types.geometry import contains
 from kilocam.core.units import MINUTE_US
 from kilocam.events.rules.track_rules import RuleHit, has_label, rule_labels
-from kilocam.events.rules.tracks import ObjectTrack, TrackPoint
+from kilocam.events.rules.tracks import ObjectTrack, TrackPoint, join_tracks
 
 GROUP_RULE_KINDS = ("crowd", "left_object")
 MAX_UNSEEN_US = 65_000_000
@@ -56,6 +57,17 @@ def find_group_hits(
         found = _left_objects(runs, tracks, rule, test)
     hits = (h for h in found if h.at_us // MINUTE_US * MINUTE_US in minutes)
     return [hit for hit in hits if rule.schedule.holds(hit.at_us)]
+
+
+def find_joined_group_hits(
+    objects: Sequence[Sequence[ObjectTrack]], rule: Rule, zones: Mapping[str, Zone], minutes: range
+) -> Iterator[RuleHit]:
+    """The same for objects that may be several events; a hit goes to the event of its time."""
+    parts_of = {parts[0].event: parts for parts in objects}
+    for hit in find_group_hits(list(map(join_tracks, objects)), rule, zones, minutes):
+        parts = parts_of[hit.event] if hit.event else ()
+        begun = [part.event for part in parts if part.points[0].at_us <= hit.at_us]
+        yield replace(hit, event=begun[-1]) if begun else hit
 
 
 def _stays(track: ObjectTrack, zone: Zone, labels: frozenset[str]) -> Iterator[list[TrackPoint]]:

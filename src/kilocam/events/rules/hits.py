@@ -16,7 +16,7 @@ from uuid import UUID
 from kilocam.core import DAY_US, HOUR_US, MINUTE_US, CameraKey, Span, Window
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.camera_rules import Line, Rule, Zone
+from kilocam.core.types.camera_rules import LeftObject, Line, Rule, Zone
 from kilocam.core.types.object_classes import final_label
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.kinds.analysed_pictures import AnalysedPicture
@@ -24,12 +24,18 @@ from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.group_rules import (
     GROUP_RULE_KINDS,
     affected_minutes,
-    find_group_hits,
+    find_joined_group_hits,
     reach_us,
 )
 from kilocam.events.rules.split_events import find_chains
 from kilocam.events.rules.stays import ZoneVisits, load_zone_visits
-from kilocam.events.rules.track_rules import RuleHit, find_joined_hits, rule_labels, zones_by_name
+from kilocam.events.rules.track_rules import (
+    RuleHit,
+    find_joined_hits,
+    has_label,
+    rule_labels,
+    zones_by_name,
+)
 from kilocam.events.rules.tracks import ObjectTrack, TrackPoint, build_track
 from kilocam.events.rules.uncounted import UNCOUNTED, find_marks, is_uncountable
 from kilocam.events.transactions import event_transaction, fetch_event_rows, locked_transaction
@@ -305,7 +311,11 @@ async def _apply_to_minutes(
         end + after_us,
         list(rule_labels(rule)) or None,
     )
-    hits = await asyncio.to_thread(_group_hits, rows, rule, zones_by_name(rules), minutes)
+    # A crowd only asks how many are there at once, so its events need no joining.
+    labels, may_join = rule_labels(rule), isinstance(rule.test, LeftObject)
+    things = {row["event"] for row in rows if may_join and has_label(labels, row["label"])}
+    chains = await find_chains(transaction, key, things)
+    hits = await asyncio.to_thread(_group_hits, rows, chains, rule, zones_by_name(rules), minutes)
     await _put(transaction, key, hits)
 
 
@@ -316,20 +326,29 @@ def _track_hits(
     zones: Mapping[str, Zone],
 ) -> list[RuleHit]:
     """The hits of objects; a chain has the events of one."""
-    tracks = {track.event: track for track in build_tracks(rows)}
     return [
         hit
-        for chain in chains
-        if (parts := [tracks[event] for event in chain if event in tracks])
+        for parts in _build_objects(rows, chains)
         for rule in applied
         for hit in find_joined_hits(parts, rule, zones)
     ]
 
 
 def _group_hits(
-    rows: Sequence[Row], rule: Rule, zones: Mapping[str, Zone], minutes: range
+    rows: Sequence[Row],
+    chains: Iterable[Sequence[str]],
+    rule: Rule,
+    zones: Mapping[str, Zone],
+    minutes: range,
 ) -> list[RuleHit]:
-    return find_group_hits(build_tracks(rows), rule, zones, minutes)
+    return list(find_joined_group_hits(_build_objects(rows, chains), rule, zones, minutes))
+
+
+def _build_objects(rows: Sequence[Row], chains: Iterable[Sequence[str]]) -> list[list[ObjectTrack]]:
+    """The tracks of each chain that has rows; an event outside the chains is an object, too."""
+    tracks = {track.event: track for track in build_tracks(rows)}
+    joined = [[tracks.pop(event) for event in chain if event in tracks] for chain in chains]
+    return [*filter(None, joined), *([track] for track in tracks.values())]
 
 
 def build_tracks(rows: Iterable[Row]) -> list[ObjectTrack]:

@@ -14,9 +14,9 @@ from statistics import median
 
 from kilocam.core.types.camera_rules import Line, Loitering, Rule, Speed, Zone
 from kilocam.core.types.geometry import Point, contains
-from kilocam.core.types.object_classes import PACKAGE, UNKNOWN, final_label
+from kilocam.core.types.object_classes import PACKAGE, UNKNOWN
 from kilocam.events.rules.line_crossing import line_crossings
-from kilocam.events.rules.tracks import ObjectTrack, TrackPoint, build_track
+from kilocam.events.rules.tracks import ObjectTrack, TrackPoint, join_tracks
 from kilocam.events.search.query_parser import stored_labels
 
 SPEED_SPAN_US = 4_000_000
@@ -93,10 +93,8 @@ def find_joined_hits(
         return find_hits(parts[0], rule, zones)
     event_at = {seen.at_us: part.event for part in parts for seen in part.points}
     times, hits = sorted(event_at), []
-    label = final_label([part.label for part in parts])
-    whole = build_track("", label, (seen for part in parts for seen in part.points))
     counts = Counter[str]()
-    for hit in find_hits(whole, rule, zones):
+    for hit in find_hits(join_tracks(parts), rule, zones):
         event = event_at[times[bisect_right(times, hit.at_us) - 1]]
         ordinal = hit.ordinal if hit.ordinal == CONTINUED_VISIT else counts[event]
         hits.append(replace(hit, event=event, ordinal=ordinal))

@@ -5,10 +5,11 @@ changes its state only when the foot has moved by `BORDER_TOLERANCE`. Otherwise 
 or a zone's border would be counted many times.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from kilocam.core.types.geometry import Box, Point
+from kilocam.core.types.object_classes import final_label
 
 BORDER_TOLERANCE = 0.1
 """Share of the box's width and height. Boxes of still objects vary by less."""
@@ -53,6 +54,12 @@ def build_track(event: str, label: str, points: Iterable[TrackPoint]) -> ObjectT
     for each in sorted(points, key=lambda seen: (seen.at_us, seen.box)):
         by_time.setdefault(each.at_us, each)
     return ObjectTrack(event=event, label=label, points=tuple(by_time.values()))
+
+
+def join_tracks(parts: Sequence[ObjectTrack]) -> ObjectTrack:
+    """The track of an object that is several events; it has the id of the first."""
+    label = final_label([part.label for part in parts])
+    return build_track(parts[0].event, label, (seen for part in parts for seen in part.points))
 
 
 def _inside(share: float) -> float:

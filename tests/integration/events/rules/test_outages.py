@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 from testlib.sample_windows import GATE, T0, VERSION, S, make_result, window_at
 from tests.integration.events.conftest import EventsFixture
-from tests.integration.events.rules.test_hits import HALL, LINE, STAY, RuleList, at, kept
+from tests.integration.events.rules.test_hits import HALL, LEFT, LINE, STAY, RuleList, at, kept
 
 from kilocam.analysis import Contribution
 from kilocam.analysis.detection.state_store import DetectionStateStore
@@ -169,3 +169,28 @@ async def test_still_object_counts_once_in_its_place(camera: Camera, x: float, c
     await camera.write(15, person(1, 15, x))
     await camera.write(0, replace(person(0, 0, 0.3), still=True))
     assert await camera.count("hall") == count
+
+
+@pytest.mark.parametrize(
+    ("first_count", "x", "expected"),
+    [
+        (13, 0.3, [(20, 0)]),
+        (6, 0.3, [(20, 1)]),
+        (13, 0.6, [(46, 1), (20, 0)]),
+    ],
+    ids=["each event is long enough", "only both are", "another bag"],
+)
+async def test_left_object_is_reported_once_and_in_time(
+    camera: Camera, first_count: int, x: float, expected: list[tuple[int, int]]
+) -> None:
+    camera.rules.set(hall=HALL, left=LEFT)
+
+    def bag(number: int) -> Contribution:
+        seen = person(0, number, 0.3) if number < first_count else person(1, number, x)
+        return replace(seen, label="suitcase", still=True)
+
+    for number in (*BEFORE, *AFTER, *OUTAGE):
+        await camera.write(number, bag(number))
+    hits = (await camera.hits.hits("default", "gate", rule="left")).items
+    events = bag(0).event_id, bag(24).event_id
+    assert [((h.at_us - T0) / S, events.index(h.event)) for h in hits] == expected
