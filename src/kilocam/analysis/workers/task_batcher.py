@@ -9,6 +9,7 @@ import asyncio
 from collections import deque
 from collections.abc import Callable, Hashable, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from functools import partial
 
 from kilocam.analysis.errors import AnalysisError, WorkerError
@@ -31,6 +32,18 @@ def batches_per_worker(workers: int) -> int:
     return 1 if workers <= _FEW_WORKERS else 2
 
 
+@dataclass(frozen=True, slots=True, eq=False)
+class _Waiting[Task]:
+    """A task that no worker has yet."""
+
+    task: Task
+    answer: asyncio.Future[Answer | None]
+    pid: int | None
+    """The worker that it waits for, if any."""
+    until_s: float
+    """The end of its patience."""
+
+
 class TaskBatcher[Task: WorkerTask, Outcome]:
     """`TaskWorkers` over a pool; `run` it until it is cancelled.
 
@@ -50,11 +63,9 @@ class TaskBatcher[Task: WorkerTask, Outcome]:
         self._camera_of = camera_of
         self._workers = Cache[Hashable, int](_MAX_CAMERAS)
         """The process id of each camera's last worker."""
-        self._waiting_for_own: list[tuple[Task, asyncio.Future[Answer | None], int, float]] = []
-        """Tasks with their worker, and the end of their patience."""
+        self._waiting_for_own: list[_Waiting[Task]] = []
+        self._waiting_for_any: deque[_Waiting[Task]] = deque()
         self._batches = batches_per_worker(pool.options.workers)
-        self._waiting: deque[tuple[Task, asyncio.Future[Answer | None], float]] = deque()
-        """Tasks for any worker, with the same time."""
         self._unanswered = 0
         self._has_tasks = asyncio.Event()
 
@@ -62,10 +73,9 @@ class TaskBatcher[Task: WorkerTask, Outcome]:
         """Run a task; raises the errors of `WorkerPool.do`."""
         future: asyncio.Future[Answer | None] = asyncio.get_running_loop().create_future()
         camera, until_s = self._camera_of(task), future.get_loop().time() + PATIENCE_S
-        if camera is not None and (pid := self._workers.get(camera)) is not None:
-            self._waiting_for_own.append((task, future, pid, until_s))
-        else:
-            self._waiting.append((task, future, until_s))
+        pid = None if camera is None else self._workers.get(camera)
+        queue = self._waiting_for_any if pid is None else self._waiting_for_own
+        queue.append(_Waiting(task, future, pid, until_s))
         self._has_tasks.set()
         self._unanswered += 1
         try:
@@ -91,14 +101,14 @@ class TaskBatcher[Task: WorkerTask, Outcome]:
             if not taken:
                 # With a larger share, some workers would get none.
                 share = self._unanswered // (self._pool.size * self._batches)
-                count = min(share or 1, len(self._waiting))
-                taken = [self._waiting.popleft()[:2] for _ in range(count)]
+                count = min(share or 1, len(self._waiting_for_any))
+                taken = [self._waiting_for_any.popleft() for _ in range(count)]
             if not taken:
                 await self._wait_for_change()
-            elif batch := [(task, future) for task, future in taken if not future.cancelled()]:
+            elif batch := [each for each in taken if not each.answer.cancelled()]:
                 await self._send(batch, pid)
 
-    def _take_own(self) -> tuple[int | None, list[tuple[Task, asyncio.Future[Answer | None]]]]:
+    def _take_own(self) -> tuple[int | None, list[_Waiting[Task]]]:
         """Tasks whose worker is idle; else one that has waited for too long, for any worker.
 
         None of them passes an older task, of either list, that is `_MAX_PASSED_S` overdue.
@@ -106,17 +116,18 @@ class TaskBatcher[Task: WorkerTask, Outcome]:
         waiting, now_s = self._waiting_for_own, asyncio.get_running_loop().time()
         if not waiting or not self._pool.has_room:
             return None, []
-        until_s, overdue_s = waiting[0][3], now_s - _MAX_PASSED_S
-        if self._waiting and self._waiting[0][2] <= min(until_s, overdue_s):
+        until_s, overdue_s = waiting[0].until_s, now_s - _MAX_PASSED_S
+        if self._waiting_for_any and self._waiting_for_any[0].until_s <= min(until_s, overdue_s):
             return None, []
         in_turn = waiting[:1] if until_s <= overdue_s else waiting
-        pid = next((each[2] for each in in_turn if self._pool.is_idle(each[2])), None)
-        taken = [each for each in waiting if each[2] == pid][:_MAX_OWN_BATCH]
+        pid = next(
+            (each.pid for each in in_turn if each.pid and self._pool.is_idle(each.pid)), None
+        )
+        taken = [each for each in waiting if each.pid == pid][:_MAX_OWN_BATCH]
         if not taken and until_s <= now_s:
             taken = waiting[:1]
-        futures = {each[1] for each in taken}
-        self._waiting_for_own = [each for each in waiting if each[1] not in futures]
-        return pid, [each[:2] for each in taken]
+        self._waiting_for_own = [each for each in waiting if each not in taken]
+        return pid, taken
 
     async def _wait_for_change(self) -> None:
         """The sender whose worker becomes free looks for the next tasks itself."""
@@ -124,7 +135,7 @@ class TaskBatcher[Task: WorkerTask, Outcome]:
         if not self._waiting_for_own:
             await self._has_tasks.wait()
             return
-        now_s, until_s = asyncio.get_running_loop().time(), self._waiting_for_own[0][3]
+        now_s, until_s = asyncio.get_running_loop().time(), self._waiting_for_own[0].until_s
         with suppress(TimeoutError):
             async with asyncio.timeout_at(until_s if until_s > now_s else now_s + PATIENCE_S):
                 await self._has_tasks.wait()
@@ -134,12 +145,10 @@ class TaskBatcher[Task: WorkerTask, Outcome]:
             if camera is not None:
                 self._workers.put(camera, pid)
 
-    async def _send(
-        self, batch: Sequence[tuple[Task, asyncio.Future[Answer | None]]], pid: int | None
-    ) -> None:
+    async def _send(self, batch: Sequence[_Waiting[Task]], pid: int | None) -> None:
         answers: Sequence[Answer | AnalysisError | None]
         try:
-            tasks = [task for task, _ in batch]
+            tasks = [each.task for each in batch]
             answers = await self._pool.attempt(
                 tasks,
                 may_follow=self._batches > 1,
@@ -150,7 +159,7 @@ class TaskBatcher[Task: WorkerTask, Outcome]:
             answers = [None] * len(batch)
         except AnalysisError as error:
             answers = [error] * len(batch)
-        for (_, future), answer in zip(batch, answers, strict=True):
+        for future, answer in zip((each.answer for each in batch), answers, strict=True):
             if future.cancelled():
                 continue
             if isinstance(answer, AnalysisError):
