@@ -48,11 +48,8 @@ _marks: ContextVar[_Marks] = ContextVar("marks")
 @contextmanager
 def collect_marks() -> Iterator[None]:
     """Remember marked sentences for `divide_reply`, in this task and in tasks that it starts."""
-    before = _marks.set(_Marks())
-    try:
+    with _marks.set(_Marks()):
         yield
-    finally:
-        _marks.reset(before)
 
 
 def mark_doubt(reason: Doubt, text: str) -> str:
@@ -80,7 +77,8 @@ def split_sentences(text: str) -> list[str]:
 def divide_reply(reply: Reply) -> Reply:
     """Set `headline`, `doubt` and `verdict`, and let `answer` begin with the first two."""
     marks, rest = _marks.get(_Marks()), split_sentences(reply.answer)
-    headline = _take(rest, reply.headline or _section_start(reply, "totals")) or _take_first(rest)
+    headline = _take(rest, reply.headline or _section_start(reply, "totals"))
+    headline = headline or _take(rest, _first_statement(rest))
     ranks = {reply.doubt or _section_start(reply, "gaps"): Doubt.COVERAGE, **marks.doubts}
     doubts = (each for each in map(str.strip, rest) if each in ranks)
     doubt = _take(rest, min(doubts, key=ranks.__getitem__, default=reply.doubt))
@@ -106,10 +104,6 @@ def _take(sentences: list[str], text: str) -> str:
             del sentences[at : at + len(wanted)]
             return text
     return ""
-
-
-def _take_first(sentences: list[str]) -> str:
-    return _take(sentences, _first_statement(sentences))
 
 
 def _first_statement(sentences: Sequence[str]) -> str:

@@ -35,40 +35,29 @@ def use_timezone(zone: tzinfo, now_us: int | None = None) -> Iterator[None]:
         zone: the time zone.
         now_us: the time now; times of today and yesterday are then shown without a date.
     """
-    before = _zone.set(zone), _now_us.set(now_us)
-    try:
+    with _zone.set(zone), _now_us.set(now_us):
         yield
-    finally:
-        _zone.reset(before[0])
-        _now_us.reset(before[1])
 
 
 @contextmanager
 def use_camera_names(cameras: Sequence[NamedCamera]) -> Iterator[None]:
     """Show these cameras by name, in this task and in tasks that it starts."""
     counts = Counter((each.name or each.id).casefold() for each in cameras)
-    before = _names.set(
-        {
-            each.id: each.name if counts[each.name.casefold()] == 1 else f"{each.name} ({each.id})"
-            for each in cameras
-            if each.name
-        }
-    )
-    try:
+    names = {
+        each.id: each.name if counts[each.name.casefold()] == 1 else f"{each.name} ({each.id})"
+        for each in cameras
+        if each.name
+    }
+    with _names.set(names):
         yield
-    finally:
-        _names.reset(before)
 
 
 @contextmanager
 def use_zone_titles(zones: Sequence[str]) -> Iterator[None]:
     """Show these zones by their titles, in this task and in tasks that it starts."""
     with_one_title = (name for name, count in Counter(zones).items() if count == 1)
-    before = _zone_titles.set({str(e): e.shown for e in with_one_title if isinstance(e, ZoneName)})
-    try:
+    with _zone_titles.set({str(e): e.shown for e in with_one_title if isinstance(e, ZoneName)}):
         yield
-    finally:
-        _zone_titles.reset(before)
 
 
 def format_zones(zones: Iterable[str]) -> list[str]:
