@@ -23,7 +23,7 @@ from kilocam.ask.text_format import (
     join_words,
 )
 from kilocam.ask.types import CameraCoverage, CoverageGap
-from kilocam.core import DAY_US, HOUR_US, Gap, GapCause, Span, merge_spans
+from kilocam.core import DAY_US, HOUR_US, Gap, GapCause, Span, group_values, merge_spans
 from kilocam.core.languages import (
     ENGLISH,
     current_language,
@@ -129,7 +129,11 @@ async def find_coverage(
             problems.append(describe_disabled_classes(analysis.disabled, labels, from_us, to_us))
             if uses_pictures:
                 unanalysed = _find_unanalysed_footage(analysis, coverage)
-                problems.append(_describe_unanalysed_footage(unanalysed))
+            if unanalysed:
+                ranges = describe_ranges(unanalysed)
+                problems.append(
+                    translate("footage from {ranges} is not analysed yet", ranges=ranges)
+                )
             unanalysed += _find_disabled_times(analysis.disabled, labels or (), coverage)
         if late := _find_late_audio(unanalysed_audio, coverage):
             ranges = describe_ranges(late)
@@ -172,7 +176,15 @@ async def _find_camera_coverage(
         for gap in footage.gaps
         if gap.end_us - gap.start_us >= MIN_GAP_US or gap.cause is GapCause.ERASED
     ]
-    problems = [_describe_away(footage.away)]
+    problems = []
+    if footage.away:
+        problems.append(
+            translate(
+                "footage from {ranges} is away: it cannot be played now, and may not have been "
+                "analysed",
+                ranges=describe_ranges(footage.away),
+            )
+        )
     if erased := [gap for gap in footage.gaps if gap.cause is GapCause.ERASED]:
         problems.append(
             translate("footage from {ranges} was erased", ranges=describe_ranges(erased))
@@ -185,17 +197,7 @@ async def _find_camera_coverage(
         coverage,
         recorded=footage.share,
         gaps=_split_gap_before_camera(gaps, added_us),
-        problem="; ".join(filter(None, problems)),
-    )
-
-
-def _describe_away(away: Sequence[Gap]) -> str:
-    """Describe the footage that cannot be read now; empty if there is none."""
-    if not away:
-        return ""
-    return translate(
-        "footage from {ranges} is away: it cannot be played now, and may not have been analysed",
-        ranges=describe_ranges(away),
+        problem="; ".join(problems),
     )
 
 
@@ -293,12 +295,6 @@ def _find_unanalysed_footage(analysis: AnalysisCoverage, coverage: CameraCoverag
     return spans
 
 
-def _describe_unanalysed_footage(spans: Sequence[Span]) -> str:
-    if not spans:
-        return ""
-    return translate("footage from {ranges} is not analysed yet", ranges=describe_ranges(spans))
-
-
 def _unanalysed_spans(missing: Sequence[Span], coverage: CameraCoverage) -> list[Span]:
     """Return the times without windows that have footage.
 
@@ -373,8 +369,7 @@ async def _with_footage(
 ) -> list[UnanalysedAudio]:
     """Return the parts with footage: without it, analysis cannot progress."""
     found: list[UnanalysedAudio] = []
-    for camera in sorted({each.camera for each in unanalysed}):
-        parts = [each for each in unanalysed if each.camera == camera]
+    for camera, parts in sorted(group_values((each.camera, each) for each in unanalysed).items()):
         start_us, end_us = min(each.from_us for each in parts), max(each.to_us for each in parts)
         gaps: Sequence[Gap] = ()
         with suppress(ToolRefused):

@@ -6,7 +6,7 @@ Text and names from cameras never decide what is searched: events are selected b
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 from datetime import tzinfo
-from functools import cached_property, partial
+from functools import partial
 
 from kilocam.ask.aliases import Aliases
 from kilocam.ask.answers.condition_checks import ConditionChecks
@@ -35,7 +35,7 @@ from kilocam.ask.types import CameraCoverage, Reply, ReportStep, Step
 from kilocam.ask.wording.event_text import describe_place
 from kilocam.core import DAY_US, MINUTE_US, Span
 from kilocam.core.languages import translate
-from kilocam.core.types.object_classes import THING_KINDS, kind_of_label
+from kilocam.events.reports.story.importance import is_parked_thing
 from kilocam.events.rules.stays import StayCondition
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event, EventFilter
@@ -80,7 +80,8 @@ class EventFinder:
         """None if all cameras are live."""
         self.names = [each.id for each in self.cameras]
         """Ids of all cameras."""
-        self._has_checked_conditions = False
+        self.conditions = ConditionChecks(data, zone)
+        """Applies the conditions of a question that has some."""
         self.awaits_audio = False
         """The answer depends on sound that is not analysed yet."""
         self.unchecked_count = 0
@@ -93,11 +94,6 @@ class EventFinder:
         """Pictures that the vision-language model got."""
         self.aliases: Aliases | None = None
         """Set if a connected model must get no names."""
-
-    @cached_property
-    def conditions(self) -> ConditionChecks:
-        """Applies the conditions of a question that has some."""
-        return ConditionChecks(self.data, self.zone)
 
     @property
     def is_partial(self) -> bool:
@@ -162,10 +158,9 @@ class EventFinder:
     def make_reply(self, found: PlanResult, answer: str, cited: Sequence[Event]) -> Reply:
         """Return a reply with the coverage in `found`."""
         cameras = len(self.expected_times(self.cameras_of(found.plan), *found.checked_us))
-        if self._has_checked_conditions:
-            cited = self.conditions.with_related(found, cited)
-            if self.conditions.rests_on_weak_class(found):
-                answer = _doubt_other_object(answer)
+        cited = self.conditions.with_related(found, cited)
+        if self.conditions.rests_on_weak_class(found):
+            answer = _doubt_other_object(answer)
         return self.covered_reply(answer, cited, found.coverage, cameras, found.checked_us)
 
     def covered_reply(
@@ -283,7 +278,6 @@ class EventFinder:
         if plan.has_conditions:
             events, is_whole = await self.conditions.select(plan, events, from_us, to_us)
             has_all &= is_whole
-            self._has_checked_conditions = True
         if plan.further.rules:  # the hours were those of the hits
             plan = replace(plan, hours=None)
         if plan.hours or plan.min_seconds:
@@ -325,8 +319,8 @@ def _doubt_other_object(answer: str) -> str:
 
 def _active_us(plan: QuestionPlan, event: Event) -> int:
     """A parked thing gives an alert only when it comes."""
-    is_parked = event.still and kind_of_label(event.label) in THING_KINDS
-    return event.start_us if is_parked and plan.intent is Intent.ALERT else event.end_us
+    is_parked = plan.intent is Intent.ALERT and is_parked_thing(event)
+    return event.start_us if is_parked else event.end_us
 
 
 def _coverage_range(

@@ -37,6 +37,11 @@ class Occasion:
     camera: str = ""
     """Empty if the question has only one, or is about all together."""
 
+    def extended_by(self, later: Occasion) -> Occasion:
+        """This one and a later one as one occasion."""
+        span = replace(self.span, end_us=max(self.span.end_us, later.span.end_us))
+        return replace(self, span=span, events=[*self.events, *later.events])
+
 
 def divided_reply(
     finder: EventFinder,
@@ -132,8 +137,7 @@ def _find(finder: EventFinder, found: PlanResult) -> list[Occasion]:
         camera = "" if len(plan.cameras) == 1 else event.camera
         last = occasions[-1] if occasions else None
         if last and last.camera == camera and span.start_us <= last.span.end_us + pause_us:
-            whole = replace(last.span, end_us=max(last.span.end_us, span.end_us))
-            occasions[-1] = Occasion(whole, [*last.events, event], camera)
+            occasions[-1] = last.extended_by(Occasion(span, [event]))
         else:
             occasions.append(Occasion(span, [event], camera))
     return sorted(occasions, key=lambda each: each.span.start_us)

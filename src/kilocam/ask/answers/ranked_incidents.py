@@ -10,7 +10,7 @@ from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.text_format import format_camera, format_day_and_time, join_parts
 from kilocam.ask.types import SummaryLine
-from kilocam.ask.wording.event_text import describe_object
+from kilocam.ask.wording.event_text import describe_object, describe_scope
 from kilocam.core.languages import translate
 from kilocam.core.types.object_classes import TEXT
 from kilocam.core.units import SECOND_US
@@ -117,9 +117,8 @@ def describe_lead(found: PlanResult, ranked: Sequence[SummaryLine]) -> str:
         return join_parts(_describe_leading(lead[0], scope), *map(_describe_leading, lead[1:]))
     if found.is_partial:
         return translate("I can't tell whether anything was unusual.")
-    where, when = f" {found.where}".rstrip(), f" {found.when}".rstrip()
     return found.blind_text or translate(
-        "Nothing important was seen{where}{when}.", where=where, when=when
+        "Nothing important was seen{where}{when}.", **describe_scope(found)
     )
 
 

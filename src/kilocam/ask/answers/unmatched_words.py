@@ -119,7 +119,7 @@ async def find_similar_spelling(data: CallerData, found: PlanResult) -> tuple[st
         matches = await data.search(query, wanted, limit=3)
     except ToolRefused:
         return "", []
-    similar = [each.event for each in matches if _has_similar_word(plan, each.event.text)]
+    similar = [each.event for each in matches if _has_similar_word(query, each.event.text)]
     if not similar:
         return "", []
     shown = [
@@ -129,11 +129,10 @@ async def find_similar_spelling(data: CallerData, found: PlanResult) -> tuple[st
     return " " + translate("Spelt most like it: {texts}.", texts="; ".join(shown)), similar
 
 
-def _has_similar_word(plan: QuestionPlan, text: str) -> bool:
+def _has_similar_word(query: str, text: str) -> bool:
     """Whether a word of the text is similar to one of the question."""
     text_words = text.lower().split()
-    question_words = [*plan.words, *(word for phrase in plan.phrases for word in phrase.split())]
     return any(
         difflib.get_close_matches(word, text_words, n=1, cutoff=_MIN_SIMILARITY)
-        for word in question_words
+        for word in query.split()
     )

@@ -8,7 +8,7 @@ import re
 import unicodedata
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
-from functools import cache
+from functools import cache, partial
 
 _WEEKDAYS = (
     r"mondays?|(?-i:Mon)|montags?|lunes|lundi|luned[iì]|segunda-feira|maandag|poniedział\w+",
@@ -139,10 +139,7 @@ def _list_patterns() -> Iterator[tuple[str, _Read]]:
     yield rf"{hour}(?::|h| ?[点时] ?)(?P<minute>\d\d)(?: ?分|(?: ?{_HALF_DAY}))?(?!\d)", _read_time
     yield rf"{hour}(?:\.(?P<minute>\d\d))? ?(?:{_HALF_DAY}|uhr\b|o.clock|[点时]|h\b)", _read_time
     for number, name in enumerate(_MONTHS, 1):
-
-        def read(found: re.Match[str], month: int = number) -> list[Claim]:
-            return _read_date(found, month)
-
+        read = partial(_read_date, month=number)
         suffix = rf"\b(?:,? (?:de )?{year})?"
         yield rf"\b{day}(?:st|nd|rd|th|er|\.|o)? (?:of |de )?(?:{name}){suffix}", read
         yield rf"\b(?:{name})\.? {day}(?:st|nd|rd|th)?{suffix}", read

@@ -30,7 +30,8 @@ from kilocam.ask.tools.filters import (
 from kilocam.ask.wording.event_text import describe_matches, name_class
 from kilocam.core import DAY_US, Span
 from kilocam.core.languages import capitalise
-from kilocam.core.types.object_classes import TEXT, THING_KINDS, kind_of_label
+from kilocam.core.types.object_classes import TEXT
+from kilocam.events.reports.story.importance import is_parked_thing
 from kilocam.events.search.clock_times import local_time_us
 
 _DEFAULT_DAYS = 7
@@ -155,7 +156,7 @@ async def _tally(finder: EventFinder, found: PlanResult, parts: Sequence[_Part])
 def _describe_total(found: PlanResult, tally: _Tally, by: Grouping) -> Iterator[str]:
     total, at_all_hours = sum(tally.by_part), tally.all_hours_count
     yield f"Total: {total}."
-    parked = sum(e.still and kind_of_label(e.label) in THING_KINDS for e in found.events)
+    parked = sum(map(is_parked_thing, found.events))
     if parked and found.has_all:
         yield f"Parked: {parked} of these; others: {len(found.events) - parked}."
     if found.plan.hours and not found.plan.may_need_pictures and at_all_hours:

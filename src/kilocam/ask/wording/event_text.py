@@ -224,7 +224,7 @@ def quote_event(event: Event) -> str:
 
 def quote_words(words: Sequence[str], last: Literal["and", "or"] = "or") -> str:
     """Quote each word: `"a", "b" or "c"`."""
-    return join_words([quote(each) for each in translate_back(words)], last)
+    return quote_all(translate_back(words), last)
 
 
 def quote_description(description: str) -> str:

@@ -67,11 +67,10 @@ def _join_visits(events: Sequence[Event]) -> list[Occasion]:
     visits: list[Occasion] = []
     for event in sorted(events, key=lambda each: each.start_us):
         end_us = event.start_us if event.still and event.plate else event.end_us
-        span, earlier = Span(start_us=event.start_us, end_us=end_us), list[Event]()
+        visit = Occasion(Span(start_us=event.start_us, end_us=end_us), [event])
         if visits and event.start_us <= visits[-1].span.end_us + 2 * MINUTE_US:
-            last = visits.pop()
-            span, earlier = replace(last.span, end_us=max(last.span.end_us, end_us)), [*last.events]
-        visits.append(Occasion(span, [*earlier, event]))
+            visit = visits.pop().extended_by(visit)
+        visits.append(visit)
     return visits
 
 

@@ -153,7 +153,7 @@ def _join_interrupted(selected: Sequence[Occasion], every: Sequence[Occasion]) -
         first = each.events[0]
         last = joined[-1].events[-1] if joined else None
         if last and last == before.get(first.id) and last.state == first.state:
-            joined[-1] = _extend(joined[-1], each)
+            joined[-1] = joined[-1].extended_by(each)
         else:
             joined.append(each)
     return joined
@@ -239,15 +239,10 @@ def _join_periods(events: Sequence[Event]) -> list[Occasion]:
         span = Span(start_us=event.start_us, end_us=max(event.end_us, event.start_us + 1))
         is_same = periods and periods[-1].events[0].state == event.state
         if is_same and event.start_us - periods[-1].span.end_us <= MAX_UNKNOWN_US:
-            periods[-1] = _extend(periods[-1], Occasion(span, [event]))
+            periods[-1] = periods[-1].extended_by(Occasion(span, [event]))
         else:
             periods.append(Occasion(span, [event]))
     return periods
-
-
-def _extend(one: Occasion, other: Occasion) -> Occasion:
-    span = replace(one.span, end_us=max(one.span.end_us, other.span.end_us))
-    return Occasion(span, [*one.events, *other.events])
 
 
 def _length_us(spans: Sequence[Span]) -> int:
