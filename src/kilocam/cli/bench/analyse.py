@@ -23,7 +23,7 @@ from kilocam.analysis.workers.worker_pool import worker_command
 from kilocam.cameras.simulate.demo_cameras import DemoFootage
 from kilocam.cli.bench.cpu_usage import ProcessUsage, UsageMeter, busy_percent
 from kilocam.cli.bench.looped_windows import LoopedWindows
-from kilocam.core import ConfigError
+from kilocam.cli.bench.quality.labelled_clips import need_video
 from kilocam.core.types.accelerators import Accelerator, with_accelerator
 from kilocam.events.kinds.analysis_results import StageCount
 from kilocam.media.codecs import FileTrack, StillSpec, VideoEncoding, open_media, still_media
@@ -72,10 +72,10 @@ def scenes(cache: Path, *, width: int, height: int, fps: int, bitrate_kbps: int)
         fps=fps,
         bitrate_kbps=bitrate_kbps,
     )
-    quiet = still_media(still, cache=demo.folder).video
-    street = open_media(demo.outdoor[0], encoding=encoding, cache=demo.folder).video
-    if quiet is None or street is None:
-        raise ConfigError(f"{demo.outdoor[0]}: no pictures; delete it and run kilocam setup")
+    quiet = need_video(still_media(still, cache=demo.folder).video, demo.outdoor[0])
+    street = need_video(
+        open_media(demo.outdoor[0], encoding=encoding, cache=demo.folder).video, demo.outdoor[0]
+    )
     return [
         CostScene(name="still", video=quiet),
         CostScene(name="street", video=street),

@@ -89,15 +89,13 @@ def detect_labelled_pictures(
     wanted = {each.number for span in labels.spans for each in span.pictures}
     found: dict[int, Sequence[Detection]] = {}
     aspect, background = 1.0, None
-    for number, each in enumerate(shown):
+    for number, each in enumerate(itertools.islice(shown, max(wanted) + 1)):
         picture = StoredPicture(number * 1_000_000 // labels.fps, each)
         if number % (_KEY_S * labels.fps) == 0:
             background = detect_motion(background, picture.grey(WIDTH, HEIGHT), picture.at_us)[1]
         if number in wanted:
             aspect = picture.width / picture.height
             found[number] = _detect(picture, background, detector, enlarge=enlarge)
-        if number >= max(wanted):
-            break
     return [
         DetectedSpan(
             labels=labels,

@@ -7,6 +7,7 @@ replaces it, over the whole picture or a region.
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
+from itertools import islice
 from pathlib import Path
 
 import numpy as np
@@ -181,13 +182,10 @@ def _mostly_in(box: Box, region: Box) -> bool:
 def film_of(place: ScenePlace, labels: Labels, cache: Path) -> list[PictureArray]:
     """The pictures of a place's shot, with a height of at most 360."""
     taken: list[PictureArray] = []
-    for number, picture in enumerate(clip_pictures(labels.film, cache)):
-        if number > place.last:
-            break
-        if number >= place.first:
-            across, down = picture.display_size
-            height = min(down, _HEIGHT)
-            taken.append(picture.rgb(round(across * height / down / 2) * 2, height))
+    for picture in islice(clip_pictures(labels.film, cache), place.first, place.last + 1):
+        across, down = picture.display_size
+        height = min(down, _HEIGHT)
+        taken.append(picture.rgb(round(across * height / down / 2) * 2, height))
     return taken
 
 

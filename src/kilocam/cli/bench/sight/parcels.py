@@ -4,7 +4,6 @@ Each photo is reduced until the box is at most 64 pixels long, as a camera shows
 places are squares of the same photos that touch no parcel, drawn with a fixed seed.
 """
 
-import io
 import random
 from collections.abc import Iterator, Sequence
 from itertools import islice
@@ -15,13 +14,12 @@ from PIL import Image
 from kilocam.analysis.enrichments.embeddings.image_model import ObjectEmbedder, square_around
 from kilocam.analysis.enrichments.parcels.classifier import MIN_SCORE, ParcelClassifier
 from kilocam.analysis.models.manifest import load_model
-from kilocam.analysis.picture_reader import PictureReader, StoredPicture
+from kilocam.analysis.picture_reader import PictureReader
 from kilocam.analysis.pictures import Picture
-from kilocam.cli.bench.sight.picture_sets import MAX_PIXELS, Figures, PictureSet
+from kilocam.cli.bench.sight.picture_sets import Figures, PictureSet, store_image
 from kilocam.core.types.geometry import Box, intersection
 from kilocam.events.kinds.analysis_results import EmbeddingOutcome
 from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
-from kilocam.media.codecs import decode_image
 
 _BOX_PIXELS = 64
 _OTHER_PLACES, _ATTEMPTS = 8, 200
@@ -70,7 +68,6 @@ def _other_places(photo: Picture, parcels: Sequence[Box], dice: random.Random) -
 
 def _embed(embedder: ObjectEmbedder, photo: Picture, box: Box) -> EmbeddingOutcome:
     scale = min(1.0, _BOX_PIXELS / max(box[2] * photo.width, box[3] * photo.height))
-    pixels, file = photo.rgb(round(photo.width * scale), round(photo.height * scale)), io.BytesIO()
-    Image.fromarray(pixels).save(file, "PNG")
-    reduced = StoredPicture(0, decode_image(file.getvalue(), max_pixels=MAX_PIXELS))
+    pixels = photo.rgb(round(photo.width * scale), round(photo.height * scale))
+    reduced = store_image(Image.fromarray(pixels), "PNG")
     return embedder.embed_region(lambda: reduced, box)

@@ -1,10 +1,13 @@
 """Reads a set of labelled pictures: a folder with `labels.json` and the files that it names."""
 
+import io
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+
+from PIL import Image
 
 from kilocam.analysis.picture_reader import StoredPicture
 from kilocam.core import ConfigError, KilocamError
@@ -62,6 +65,13 @@ class PictureSet:
     fields: Fields
     """The whole label file."""
     pictures: Sequence[SetPicture]
+
+
+def store_image(image: Image.Image, file_format: str, **options: int) -> StoredPicture:
+    """A drawn image as analysis gets it from a file of this format."""
+    file = io.BytesIO()
+    image.save(file, file_format, **options)
+    return StoredPicture(0, decode_image(file.getvalue(), max_pixels=MAX_PIXELS))
 
 
 def find_sets(folder: Path) -> list[Path]:

@@ -5,7 +5,6 @@ is reduced until its plate is 80 pixels wide, and put into a grey picture of 192
 has one picture, so the vote has one reading.
 """
 
-import io
 import time
 from pathlib import Path
 
@@ -23,15 +22,14 @@ from kilocam.analysis.enrichments.plates.reader import PlateReader
 from kilocam.analysis.enrichments.plates.types import is_large_enough
 from kilocam.analysis.enrichments.plates.vote import PlateVote
 from kilocam.analysis.models.manifest import OCR_MODEL, load_model
-from kilocam.analysis.picture_reader import PictureReader, StoredPicture
+from kilocam.analysis.picture_reader import PictureReader
 from kilocam.analysis.pictures import Picture
 from kilocam.cli.bench.quality.detector_accuracy import detect_with_tiles
-from kilocam.cli.bench.sight.picture_sets import MAX_PIXELS, Figures, PictureSet, SetPicture
+from kilocam.cli.bench.sight.picture_sets import Figures, PictureSet, SetPicture, store_image
 from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.core.types.plates import PLATE_LABELS, match_plate
 from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.events.phrases import extract_phrases
-from kilocam.media.codecs import decode_image
 
 _FAR_SIZE, _FAR_PLATE_AT, _FAR_PLATE_WIDTH = (1920, 1080), (920, 630), 80
 _GREY = (110, 110, 110)
@@ -99,8 +97,7 @@ def _far_scene(labelled: SetPicture) -> Picture:
     scale, whole = _FAR_PLATE_WIDTH / width, labelled.decode()
     size = round(whole.width * scale), round(whole.height * scale)
     photo = Image.fromarray(whole.rgb(whole.width, whole.height))
-    scene, file = Image.new("RGB", _FAR_SIZE, _GREY), io.BytesIO()
+    scene = Image.new("RGB", _FAR_SIZE, _GREY)
     corner = round(_FAR_PLATE_AT[0] - x * scale), round(_FAR_PLATE_AT[1] - y * scale)
     scene.paste(photo.resize(size, Image.Resampling.LANCZOS), corner)
-    scene.save(file, "JPEG", quality=70)
-    return StoredPicture(0, decode_image(file.getvalue(), max_pixels=MAX_PIXELS))
+    return store_image(scene, "JPEG", quality=70)

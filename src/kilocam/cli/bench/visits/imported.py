@@ -17,6 +17,7 @@ from kilocam.cli.bench.visits.run import BenchServer, FilmRun, running_server
 from kilocam.cli.bench.visits.scoring import PlayedFilm
 from kilocam.client import Client
 from kilocam.core import ConfigError, KilocamError, format_time, parse_time
+from kilocam.media.bitstream import join_avcc
 from kilocam.media.codecs import MediaTrack, Mp4Writer, Sample, rtp_picture_format
 
 START_S = 1_700_000_000
@@ -71,7 +72,7 @@ def write_film(path: Path, film: CutFilm, due_s: Sequence[float], length_s: floa
                     dts=each.dts,
                     duration=end - each.dts,
                     key=each.key,
-                    data=b"".join(len(unit).to_bytes(4) + unit for unit in each.units),
+                    data=join_avcc(each.units),
                 )
             )
     return film.played(START_S, starts_s)
