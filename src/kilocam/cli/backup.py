@@ -401,12 +401,7 @@ def copy_footage(source: Path, target: Path) -> int:
 def _link_or_copy(source: Path, target: Path, *, link: bool) -> None:
     target.unlink(missing_ok=True)
     if link:
-        try:
+        with suppress(OSError):  # another disk, or one without hard links
             os.link(source, target)
-        except FileNotFoundError:
-            raise
-        except OSError:  # another disk, or one without hard links
-            pass
-        else:
             return
     shutil.copyfile(source, target)

@@ -4,6 +4,7 @@ import os
 import re
 from collections import Counter
 from collections.abc import Mapping
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -77,23 +78,20 @@ def _read(file: Path) -> bytes:
     return data
 
 
+@dataclass(slots=True)
 class _Importer:
     """Prints a line for each camera. `Any` is JSON of the API."""
 
-    def __init__(
-        self, client: ApiClient, tenant: str | None, *, dry_run: bool, may_shorten: bool
-    ) -> None:
-        self._client = client
-        self._tenant = tenant
-        self._call = partial(client.call, query={"tenant": tenant})
-        self._dry_run = dry_run
-        self._may_shorten = may_shorten
-        self.results = Counter[str]()
+    client: ApiClient
+    tenant: str | None
+    dry_run: bool
+    may_shorten: bool
+    results: Counter[str] = field(default_factory=Counter)
 
     def import_csv(self, data: bytes, site: str) -> None:
-        query = {"tenant": self._tenant, "site": site or None}
+        query = {"tenant": self.tenant, "site": site or None}
         send = partial(
-            self._call,
+            self.client.call,
             "POST",
             "/v1/cameras.csv",
             content=data,
@@ -101,8 +99,8 @@ class _Importer:
             wait_s=_CSV_S,
         )
         report = send(query={**query, "dry_run": "true"})
-        if not self._dry_run:
-            if (loss := report["loss"]["text"]) and not self._may_shorten:
+        if not self.dry_run:
+            if (loss := report["loss"]["text"]) and not self.may_shorten:
                 raise ConfigError(f"{loss} To import it all the same, add --shorten-retention")
             report = send(query=query)
         for row in report["rows"]:
@@ -119,7 +117,7 @@ class _Importer:
         from kilocam.cameras.setup.frigate.importer import FrigateImporter
 
         importer = FrigateImporter(
-            self._call_endpoint, dry_run=self._dry_run, may_shorten=self._may_shorten
+            self._call_endpoint, dry_run=self.dry_run, may_shorten=self.may_shorten
         )
         cameras, left_out = convert_settings(data, {**environment, **parse_variables(variables)})
         for row in importer.run(cameras, data):
@@ -132,8 +130,8 @@ class _Importer:
         path = re.sub(r"\{(\w+)\}", lambda name: str(fields.pop(name[1])), path)
         try:
             if method == "GET":
-                return self._client.call(method, path, query={**fields, "tenant": self._tenant})
-            return self._call(method, path, body=fields)
+                return self.client.call(method, path, query={**fields, "tenant": self.tenant})
+            return self.client.call(method, path, query={"tenant": self.tenant}, body=fields)
         except ServerError as error:
             raise Problem(error.status, "refused", str(error)) if error.status else error from None
 

@@ -1,8 +1,6 @@
 """`kilocam import`: stores and analyses video files in a running Kilocam."""
 
-import json
 import sys
-from dataclasses import asdict
 from pathlib import Path
 
 import click
@@ -56,8 +54,7 @@ def import_(
         click.confirm("Import with these times?", default=True, abort=True, err=True)
     try:
         for result in () if dry_run else ImportTransfer(client, plan, tenant).run():
-            lines = [*result.lines(), f"  {client.address('/')}{result.page}"]
-            click.echo(json.dumps(asdict(result)) if as_json else "\n".join(lines))
+            click.echo(result.format_output(client, as_json=as_json))
     finally:
         for problem in plan.problems:
             click.echo(f"kilocam: {problem}", err=True)

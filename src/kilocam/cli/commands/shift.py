@@ -1,8 +1,6 @@
 """`kilocam shift`: gives imported footage another time."""
 
-import json
 import secrets
-from dataclasses import asdict
 
 import click
 
@@ -53,5 +51,4 @@ def shift(
     )
     answer = wait_for_operation(client, camera, status, tenant)
     (result := CameraImport(answer["camera"])).add(answer)
-    lines = [*result.lines(), f"  {client.address('/')}{result.page}"]
-    click.echo(json.dumps(asdict(result)) if as_json else "\n".join(lines))
+    click.echo(result.format_output(client, as_json=as_json))

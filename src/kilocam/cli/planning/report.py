@@ -2,6 +2,7 @@
 
 from dataclasses import asdict
 
+from kilocam.cli.api_client import table_lines
 from kilocam.cli.planning import costs
 from kilocam.cli.planning.sizing import Hardware, MachineGroup, Plan
 from kilocam.cli.planning.workload import Demand
@@ -67,8 +68,7 @@ def _machine_table(groups: tuple[MachineGroup, ...]) -> list[str]:
         )
         for group in groups
     ]
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return ["  ".join(map(str.ljust, row, widths, strict=False)).rstrip() for row in rows]
+    return table_lines(rows)
 
 
 def _processes(group: MachineGroup) -> str:

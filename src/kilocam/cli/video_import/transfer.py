@@ -1,9 +1,10 @@
 """Uploads the files of a plan in batches, and waits until each batch is searchable."""
 
+import json
 import secrets
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from functools import partial
 from typing import Any
 
@@ -59,6 +60,11 @@ class CameraImport:
         ]
         notes = [f"  {one_line(each)}" for each in self.notes]
         return [f"camera {self.camera}: {', '.join(parts)}", *notes]
+
+    def format_output(self, client: ApiClient, *, as_json: bool) -> str:
+        """What a command prints: JSON, or the lines with the address of the page."""
+        lines = [*self.lines(), f"  {client.address('/')}{self.page}"]
+        return json.dumps(asdict(self)) if as_json else "\n".join(lines)
 
 
 @dataclass(frozen=True, slots=True)
