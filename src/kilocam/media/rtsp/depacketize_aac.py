@@ -122,7 +122,7 @@ class AacDepacketizer:
         sizes: list[int] = []
         indices: list[int] = []
         size_length, index_length, delta_length = self._lengths
-        smallest = size_length + (delta_length if sizes else index_length)
+        smallest = size_length + index_length
         while bits.left - end >= max(smallest, 1):
             sizes.append(bits.u(size_length))
             if indices:

@@ -64,7 +64,7 @@ def signed_step(earlier: int, later: int) -> int:
 
 
 class SequenceTracker:
-    """Follows the sequence numbers of one source and counts lost, late and duplicate packets.
+    """Follows the sequence numbers of one source and counts the lost packets.
 
     `push` returns 0 for the next packet in order, and n > 0 if n packets are missing before it.
     DUPLICATE and LATE packets should be dropped. RESTART means that the source restarted, so the
@@ -73,16 +73,12 @@ class SequenceTracker:
 
     DUPLICATE, LATE, RESTART = -1, -2, -3
 
-    __slots__ = ("_next", "_seen", "duplicate", "lost", "received", "reordered", "restarts")
+    __slots__ = ("_next", "_seen", "lost")
 
     def __init__(self) -> None:
         self._next = -1
         self._seen = 0
-        self.received = 0
         self.lost = 0
-        self.duplicate = 0
-        self.reordered = 0
-        self.restarts = 0
 
     @property
     def highest(self) -> int:
@@ -94,7 +90,7 @@ class SequenceTracker:
         return self._next >= 0 and self._next & 0xFFFF == sequence
 
     def start_anew(self) -> None:
-        """Accept any sequence number next; the counters stay."""
+        """Accept any sequence number next; `lost` stays."""
         self._next, self._seen = -1, 0
 
     def push(self, sequence: int) -> int:
@@ -103,44 +99,33 @@ class SequenceTracker:
         if step == 0 and self._next >= 0:  # nearly always
             self._next += 1
             self._seen = (self._seen << 1 | 1) & _SEEN
-            self.received += 1
             return 0
         if self._next < 0:
-            self._next, self._seen, self.received = sequence + 1, 1, self.received + 1
+            self._next, self._seen = sequence + 1, 1
             return 0
         if step <= MAX_LOST:
             self.lost += step
-            self._advance(step)
+            self._next += step + 1
+            self._seen = (self._seen << (step + 1) | 1) & _SEEN
             return step
         behind = 0x10000 - step
         if behind <= MAX_LATE:
             return self._push_late(behind)
-        self.restarts += 1
         self._next = (self._next & ~0xFFFF) + (0x10000 if sequence < self._next & 0xFFFF else 0)
         self._next += sequence + 1
         self._seen = 1
-        self.received += 1
         return self.RESTART
 
     def push_next(self, count: int) -> None:
         """Add the next `count` sequence numbers, after at least one `push`."""
         self._next += count
         self._seen = ((self._seen + 1 << count) - 1) & _SEEN
-        self.received += count
-
-    def _advance(self, step: int) -> None:
-        self._next += step + 1
-        self._seen = (self._seen << (step + 1) | 1) & _SEEN
-        self.received += 1
 
     def _push_late(self, behind: int) -> int:
         bit = 1 << (behind - 1)
         if self._seen & bit:
-            self.duplicate += 1
             return self.DUPLICATE
         self._seen |= bit
-        self.received += 1
-        self.reordered += 1
         self.lost -= 1 if self.lost else 0
         return self.LATE
 

@@ -367,5 +367,4 @@ def test_lost_packets_are_counted_exactly(first: int, holes: list[int]) -> None:
         number += hole + 1
         assert order.push(number & 0xFFFF) == hole
     assert order.lost == sum(holes)
-    assert order.received == len(holes) + 1
     assert order.highest == number

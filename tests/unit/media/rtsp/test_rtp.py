@@ -54,7 +54,7 @@ def test_signed_step_takes_the_shorter_direction() -> None:
 def test_sequence_numbers_may_wrap() -> None:
     order = SequenceTracker()
     assert [order.push(n & 0xFFFF) for n in range(65530, 65545)] == [0] * 15
-    assert (order.received, order.lost, order.highest) == (15, 0, 65544)
+    assert (order.lost, order.highest) == (0, 65544)
 
 
 def test_missing_duplicate_and_late_packets_are_distinguished() -> None:
@@ -62,7 +62,7 @@ def test_missing_duplicate_and_late_packets_are_distinguished() -> None:
     answers = [order.push(n) for n in (10, 11, 15, 15, 13, 13, 16)]
     duplicate, late = SequenceTracker.DUPLICATE, SequenceTracker.LATE
     assert answers == [0, 0, 3, duplicate, late, duplicate, 0]
-    assert (order.lost, order.duplicate, order.reordered, order.received) == (2, 2, 1, 5)
+    assert order.lost == 2
 
 
 def test_large_step_is_a_restart() -> None:
@@ -71,7 +71,7 @@ def test_large_step_is_a_restart() -> None:
     assert order.push(40_000) == SequenceTracker.RESTART
     assert order.push(40_001) == 0
     assert order.push(20_000) == SequenceTracker.RESTART
-    assert (order.lost, order.restarts, order.highest) == (0, 2, 65536 + 20_000)
+    assert (order.lost, order.highest) == (0, 65536 + 20_000)
 
 
 def test_reset_tracker_accepts_any_number() -> None:
@@ -81,7 +81,7 @@ def test_reset_tracker_accepts_any_number() -> None:
     order.start_anew()
     assert not order.expects(11)
     assert order.push(500) == 0
-    assert order.received == 2
+    assert order.highest == 500
 
 
 def test_timestamps_are_extended_in_both_directions() -> None:
