@@ -24,7 +24,11 @@ from kilocam.media.codecs.fisheye import dewarp, dewarped_size
 from kilocam.media.codecs.rotation import rotate, upright_size
 from kilocam.media.codecs.samples import H264Format, H265Format, PictureFormat
 from kilocam.media.codecs.tone_mapping import tone_map
-from kilocam.media.codecs.video_decoder import DecoderFactory, open_video_decoder
+from kilocam.media.codecs.video_decoder import (
+    DecoderFactory,
+    create_video_encoder,
+    open_video_decoder,
+)
 from kilocam.media.codecs.video_redaction import ObjectFinder, VideoRedactor
 from kilocam.media.codecs.view_options import UNALTERED_VIEW, ViewOptions
 
@@ -230,11 +234,8 @@ def _sized(frame: VideoFrame, size: tuple[int, int], scaler: VideoReformatter) -
 
 
 def _encoder(size: tuple[int, int], clock_rate: int, *, low: bool) -> VideoCodecContext:
-    encoder = av.CodecContext.create("libx264", "w")
-    assert isinstance(encoder, VideoCodecContext)
-    encoder.width, encoder.height = size
-    encoder.pix_fmt = "yuv420p"
-    encoder.time_base, encoder.framerate = Fraction(1, clock_rate), Fraction(25)
+    encoder = create_video_encoder("libx264", size, 25)
+    encoder.time_base = Fraction(1, clock_rate)
     encoder.options = dict(_LOW if low else _OPTIONS)
     encoder.thread_count = 1  # gives the same bytes each time, and no delay
     return encoder

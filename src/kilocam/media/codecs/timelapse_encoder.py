@@ -6,13 +6,12 @@ from fractions import Fraction
 import av
 from av.codec.context import Flags
 from av.packet import Packet
-from av.video.codeccontext import VideoCodecContext
 from av.video.frame import VideoFrame
 
 from kilocam.media.bitstream import join_avcc, split_annex_b
 from kilocam.media.codecs.codec_config import h264_format
 from kilocam.media.codecs.samples import H264Format, Sample
-from kilocam.media.codecs.video_decoder import DecodedPicture
+from kilocam.media.codecs.video_decoder import DecodedPicture, create_video_encoder
 
 
 class TimelapseEncoder:
@@ -24,11 +23,8 @@ class TimelapseEncoder:
     """
 
     def __init__(self, size: tuple[int, int], fps: int) -> None:
-        encoder = av.CodecContext.create("libx264", "w")
-        assert isinstance(encoder, VideoCodecContext)
-        encoder.width, encoder.height = size
-        encoder.pix_fmt = "yuv420p"
-        encoder.framerate, encoder.time_base = Fraction(fps), Fraction(1, fps)
+        encoder = create_video_encoder("libx264", size, fps)
+        encoder.time_base = Fraction(1, fps)
         encoder.options = {"preset": "veryfast", "crf": "24", "bf": "0", "g": str(2 * fps)}
         encoder.flags |= Flags.global_header
         encoder.open()

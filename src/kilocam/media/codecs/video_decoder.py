@@ -144,6 +144,17 @@ def _pixels(frame: VideoFrame, form: str, width: int, height: int) -> Pixels:
     return np.asarray(scaled.to_ndarray(), dtype=np.uint8)
 
 
+def create_video_encoder(
+    codec: str, size: tuple[int, int], fps: int, pixel_format: str = "yuv420p"
+) -> VideoCodecContext:
+    """An encoder that is not open yet."""
+    encoder = av.CodecContext.create(codec, "w")
+    assert isinstance(encoder, VideoCodecContext)
+    encoder.width, encoder.height = size
+    encoder.pix_fmt, encoder.framerate = pixel_format, Fraction(fps)
+    return encoder
+
+
 def encode_jpeg(rgb: Pixels, *, quality: int = 85) -> bytes:
     """A height x width x 3 picture as JPEG."""
     frame = VideoFrame.from_ndarray(np.ascontiguousarray(rgb), format="rgb24")
@@ -158,10 +169,7 @@ def _encode_jpeg(frame: VideoFrame, width: int, height: int, quality: int) -> by
     picture = frame.reformat(wide, high, "yuvj420p", dst_colorspace=matrix, interpolation="BICUBIC")
     picture.pts = None
     scale = round(_BEST + (_WORST - _BEST) * (100 - min(100, max(1, quality))) / 99)
-    encoder = av.CodecContext.create("mjpeg", "w")
-    assert isinstance(encoder, VideoCodecContext)
-    encoder.width, encoder.height, encoder.pix_fmt = wide, high, "yuvj420p"
-    encoder.framerate = Fraction(1)
+    encoder = create_video_encoder("mjpeg", (wide, high), 1, "yuvj420p")
     encoder.options = {"qmin": str(scale), "qmax": str(scale)}
     packets = [*encoder.encode(picture), *encoder.encode(None)]
     return b"".join(bytes(packet) for packet in packets)
