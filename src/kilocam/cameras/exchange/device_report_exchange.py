@@ -3,13 +3,13 @@
 import asyncio
 import logging
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from functools import cache
 
 from pydantic import TypeAdapter, ValidationError
 
 from kilocam.cameras.types.device_reports import REPORT_EVERY_S, DeviceReport, DeviceReports
 from kilocam.core import CameraKey
+from kilocam.core.background import wait_for_event
 from kilocam.core.bus import Bus
 
 _TOPIC = "devices"
@@ -48,9 +48,7 @@ class DeviceReportSender:
         """Send until cancelled."""
         topic, loop, all_at_s = bus.broadcast(_TOPIC), asyncio.get_running_loop(), 0.0
         while True:
-            with suppress(TimeoutError):
-                async with asyncio.timeout_at(all_at_s):
-                    await self._wake.wait()
+            await wait_for_event(self._wake, all_at_s - loop.time())
             self._wake.clear()
             keys, self._changed = self._changed, set()
             if loop.time() >= all_at_s:

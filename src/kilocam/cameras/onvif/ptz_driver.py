@@ -9,6 +9,7 @@ from time import monotonic
 from kilocam.cameras.onvif.errors import OnvifError
 from kilocam.cameras.onvif.ptz import PtzHead, Velocity
 from kilocam.core import CameraKey, KilocamError
+from kilocam.core.errors import undo_on_error
 from kilocam.fleet import FleetUnavailable
 from kilocam.fleet.control_leases import ControlLeases
 
@@ -49,11 +50,9 @@ class PtzDriver:
         async def send() -> None:
             self.head.check_move(velocity)
             await self._take_lease(actor, seconds, self.head.profile)
-            try:
+            # The camera may have got the command, and its answer was lost.
+            with undo_on_error(lambda: self._stop_after(0)):
                 await self.head.move(velocity, seconds)
-            except BaseException:  # the camera may have got the command, and its answer was lost
-                self._stop_after(0)
-                raise
             self._stop_after(seconds)
 
         await self._send_newest(send)
@@ -63,11 +62,9 @@ class PtzDriver:
 
         async def send() -> None:
             await self._take_lease(actor, 0, "")
-            try:
+            # Nobody else ends the move that it was to replace.
+            with undo_on_error(lambda: self._stop_after(0)):
                 await command()
-            except BaseException:  # nobody else ends the move that it was to replace
-                self._stop_after(0)
-                raise
             self._stop_after(None)
 
         await self._send_newest(send)

@@ -375,7 +375,6 @@ def _selected(
 
 def _by_subject(refs: Iterable[GopRef]) -> dict[str, tuple[GopRef, ...]]:
     """Group windows by subject, in their order."""
-    """Group windows by subject, in their order."""
     together = group_values((gop_subject(ref), ref) for ref in refs)
     return {subject: tuple(each) for subject, each in together.items()}
 

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from contextlib import ExitStack, suppress
 from typing import Any
 
+from kilocam.core.errors import undo_on_error
 from kilocam.core.settings.http import split_address
 from kilocam.media.rtsp import ServedTrack, split_frames
 
@@ -37,15 +38,12 @@ def bind_shared(address: _Address, port: int) -> socket.socket:
     """
     is_ipv6 = ":" in address[0]
     made = socket.socket(socket.AF_INET6 if is_ipv6 else socket.AF_INET, socket.SOCK_DGRAM)
-    try:
+    with undo_on_error(made.close):
         made.setblocking(False)
         made.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
         if is_ipv6:
             made.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 1)
         made.bind((address[0], port, *address[2:]))
-    except OSError:
-        made.close()
-        raise
     return made
 
 

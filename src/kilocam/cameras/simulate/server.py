@@ -23,6 +23,7 @@ from kilocam.cameras.simulate.timer_wheel import TimerWheel
 from kilocam.cameras.simulate.transports import SimulatedTransports
 from kilocam.cameras.simulate.udp_sender import ServerPorts
 from kilocam.core.background import finish_in_thread
+from kilocam.core.errors import undo_on_error
 from kilocam.core.files import write_atomic
 from kilocam.core.machine.open_file_limit import raise_file_limit
 from kilocam.media.rtsp import Credentials
@@ -114,7 +115,13 @@ class Simulator:
         plans = await asyncio.to_thread(self._fleet.load, self._cache)
         self.tls = self.transports.tls_context()
         raise_file_limit()
-        self._socket = self._listen()
+        try:
+            self._socket = self._listen()
+        except OSError as error:
+            raise ListenError(
+                f"simulator: cannot listen on {self._host}:{self.port} ({error.strerror}); "
+                "choose another with --port, or 0 for any free one"
+            ) from None
         started = time.monotonic()
         for plan in plans:
             camera = SimulatorCamera(
@@ -178,14 +185,11 @@ class Simulator:
     # -- listening -----------------------------------------------------------------------------
 
     def _listen(self) -> socket.socket:
-        try:
-            family, kind, protocol, _, address = socket.getaddrinfo(
-                self._host, self.port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE
-            )[0]
-            sock = socket.socket(family, kind, protocol)
-        except OSError as error:
-            raise self._cannot_listen(error) from None
-        try:
+        family, kind, protocol, _, address = socket.getaddrinfo(
+            self._host, self.port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE
+        )[0]
+        sock = socket.socket(family, kind, protocol)
+        with undo_on_error(sock.close):
             sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             # Every user may choose Reno. It costs less than BBR, which cameras do not have either.
             with contextlib.suppress(OSError):
@@ -195,17 +199,8 @@ class Simulator:
             sock.listen(_LISTEN_BACKLOG)
             if "udp" in self.transports.offered:
                 self.udp = ServerPorts(self.loop, sock)
-        except OSError as error:
-            sock.close()
-            raise self._cannot_listen(error) from None
         self.port = sock.getsockname()[1]
         return sock
-
-    def _cannot_listen(self, error: OSError) -> ListenError:
-        return ListenError(
-            f"simulator: cannot listen on {self._host}:{self.port} ({error.strerror}); "
-            "choose another with --port, or 0 for any free one"
-        )
 
     def _accept(self) -> None:
         assert self._socket is not None
