@@ -84,8 +84,16 @@ def lock_if_free(fd: int, file: Path) -> bool:
     """Lock a file; False if its writer is alive (P4) or has sealed it since it was opened."""
     try:
         fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        return os.path.samestat(os.fstat(fd), file.stat())
-    except BlockingIOError, FileNotFoundError:
+    except BlockingIOError:
+        return False
+    return is_at_path(fd, file)
+
+
+def is_at_path(fd: int, path: Path) -> bool:
+    """Whether a path still leads to an open file; a rename or a mount ends that."""
+    try:
+        return os.path.samestat(os.fstat(fd), path.stat())
+    except FileNotFoundError:
         return False
 
 

@@ -168,6 +168,13 @@ def pack_record(
     return _sealed(packed + template.tail)
 
 
+def pack_gap(template: HeaderTemplate, sequence: int, gap: Gap) -> tuple[bytes, bytes]:
+    """Header and payload of a gap's record."""
+    payload = gap_payload(gap)
+    at = {"wall_us": gap.start_us, "duration_us": gap.end_us - gap.start_us}
+    return pack_record(template, RecordKind.GAP, sequence, payload, **at), payload
+
+
 def _sealed(header: bytes) -> bytes:
     return header + _CRC.pack(zlib.crc32(header))
 

@@ -5,6 +5,7 @@ each piece. `IndexHead` finds a camera in a stored index.
 """
 
 import struct
+from bisect import bisect_left
 from collections.abc import Iterator
 from functools import cache, lru_cache
 from types import ModuleType
@@ -340,18 +341,13 @@ class IndexHead:
 
     def row(self, key: CameraKey) -> CameraRow | None:
         """The row of a camera; None if the file has no records of it."""
-        digest, low, high = digest_of(key), 0, self.count
-        while low < high:
-            middle = (low + high) // 2
-            at = _HEAD.size + middle * _ROW.size
-            if self._data[at : at + 8] < digest:
-                low = middle + 1
-            else:
-                high = middle
-        while low < self.count and (row := self._row_at(low)).digest == digest:
+        digest = digest_of(key)
+        rows_at = range(_HEAD.size, self._names, _ROW.size)
+        number = bisect_left(rows_at, digest, key=lambda at: self._data[at : at + 8])
+        while number < self.count and (row := self._row_at(number)).digest == digest:
             if self.name(row) == key:
                 return row
-            low += 1
+            number += 1
         return None
 
     def rows(self) -> Iterator[tuple[CameraKey, CameraRow]]:

@@ -140,9 +140,10 @@ class LogWriter:
         self._late_recoveries: list[RecoveryResult] = []
         """Results of disks that became ready after the start."""
         age_clock = clock or BootTimeClock()
-        self._retention = Retention(
+        self.retention = Retention(
             self._paths, self._options, self._disk, age_clock, usable=self._is_ready
         )
+        """Deletes old files; any thread can read its `usage` and `now_us`."""
 
     # -- start and stop ----------------------------------------------------------------------
 
@@ -174,7 +175,7 @@ class LogWriter:
                 reason = unusable_path_error(writer.path, writer.start_error)
                 _log.warning("%s; recording starts without it", reason)
         self._disk_writers.start_watching(writers)
-        self._retention.start()
+        self.retention.start()
 
     def prepare_disk(self, path: Path) -> DiskWriter:
         """Prepare a further storage path for `add_disk`. Blocks as long as a disk may hang."""
@@ -187,7 +188,7 @@ class LogWriter:
         """Give it its share of the cameras; call it from the thread that calls `append`."""
         writer.start_writing(self.epoch, self._sequence, ready=writer.recovered is not None)
         self._disk_writers.add(writer)
-        self._retention.add_path(writer.path)
+        self.retention.add_path(writer.path)
         for state in self._cameras.values():
             if self._disk_writers.writer_for(state.key) is writer:
                 state.disk_writer = writer
@@ -196,7 +197,7 @@ class LogWriter:
     def close(self) -> None:
         """Write and seal everything. Waits for a disk no longer than it may hang."""
         self._disk_writers.close(self.recorder, self._sequence)
-        self._retention.stop()
+        self.retention.stop()
 
     def _make_disk_writer(self, path: Path) -> DiskWriter:
         return DiskWriter(
@@ -207,7 +208,7 @@ class LogWriter:
             clock=self._clock,
             last_moments=self._last_moments,
             on_failure=self._disk_writers.abandon,
-            on_disk_full=self._retention.request_space,
+            on_disk_full=self.retention.request_space,
             on_late_recovery=self._late_recoveries.append,
             marks=self._disk_identities,
         )
@@ -292,7 +293,7 @@ class LogWriter:
         """
         for key, keep_us in keeps.items():
             self.set_keep(key, keep_us)
-        self._retention.set_retentions(keeps)
+        self.retention.set_retentions(keeps)
 
     def skip_restart_gaps(self, keys: Iterable[CameraKey]) -> None:
         """Store no gap since the previous run for cameras that other recorders have."""
@@ -317,11 +318,6 @@ class LogWriter:
         state.callbacks = tuple(tap for tap in state.callbacks if tap != callback)
 
     # -- state, for any thread ---------------------------------------------------------------
-
-    @property
-    def retention(self) -> Retention:
-        """Deletes old files; its `usage` and `now_us` can be read."""
-        return self._retention
 
     def durable(self) -> int:
         """Sequence number up to which all accepted records are on stable storage."""
@@ -370,11 +366,12 @@ class LogWriter:
 
     def trouble(self) -> str:
         """Current disk errors, for operators; empty if there are none."""
-        return self._disk_writers.reported_errors()
+        failing = [writer for writer in self._disk_writers if writer.reported_error]
+        return "; ".join(f"storage path {each.path}: {each.reported_error}" for each in failing)
 
     def stores(self) -> bool:
         """Whether at least one disk can store footage."""
-        return self._disk_writers.any_disk_works()
+        return any(not writer.reported_error for writer in self._disk_writers)
 
     def not_stored(self, key: CameraKey) -> str:
         """Why a camera's new footage is not on a disk, for its viewers; empty if it is."""
@@ -465,7 +462,7 @@ class LogWriter:
     def _last_moments(self) -> dict[str, int]:
         """The last stored moment of each camera, for the first record of a file (I4)."""
         # Uses the time of retention: a clock that is days ahead must not drop silent cameras.
-        horizon = self._retention.now_us - max(self._classes)
+        horizon = self.retention.now_us - max(self._classes)
         known = dict(self._recovered.last)
         for state in list(self._cameras.values()):
             if state.stored_us is not None:

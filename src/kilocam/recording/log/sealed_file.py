@@ -228,31 +228,41 @@ class SealedFile:
         return FormatError(f"the index is damaged: {reason}", self.path, self.footer.index_offset)
 
 
-class DamagedFile:
+class ScannedIndex:
+    """The index and the epoch of a file, made from its records."""
+
+    def __init__(self) -> None:
+        self.epoch = 0
+        self.index = IndexBuilder()
+
+    def add_records(self, fd: int, end: int) -> None:
+        """Scan all headers before `end` and skip invalid bytes."""
+        for found in scan(fd, 0, end, resync=True):
+            if isinstance(found, ScannedRecord):
+                self._add(found)
+
+    def _add(self, found: ScannedRecord) -> None:
+        self.index.add_header(found.offset, found.header, found.header_bytes)
+        self.epoch = max(self.epoch, found.header.epoch)
+
+
+class DamagedFile(ScannedIndex):
     """The index of a sealed file with a damaged footer or index, made from its records (P6)."""
 
     def __init__(self, fd: int, path: Path) -> None:
-        """Scan all headers and skip invalid bytes."""
-        self.path = path
-        self.epoch = 0
-        self.index = IndexBuilder()
+        super().__init__()
         try:
-            for found in scan(fd, 0, os.fstat(fd).st_size, resync=True):
-                if isinstance(found, ScannedRecord):
-                    self.index.add_header(found.offset, found.header, found.header_bytes)
-                    self.epoch = max(self.epoch, found.header.epoch)
+            self.add_records(fd, os.fstat(fd).st_size)
         except OSError as error:
             # A bad sector in the index is behind all records.
             _log.warning("log file %s: only a part can be read: %s", path, error.strerror)
 
 
-class ActiveFileScan:
+class ActiveFileScan(ScannedIndex):
     """The index of an active file. Each refresh scans only new records (P6)."""
 
-    def __init__(self, path: Path) -> None:
-        self.path = path
-        self.epoch = 0
-        self.index = IndexBuilder()
+    def __init__(self) -> None:
+        super().__init__()
         self._end = 0
 
     def refresh(self, fd: int) -> None:
@@ -261,6 +271,5 @@ class ActiveFileScan:
             assert isinstance(found, ScannedRecord)
             if found.header.kind in (RecordKind.INDEX, RecordKind.FOOTER):
                 return
-            self.index.add_header(found.offset, found.header, found.header_bytes)
-            self.epoch = max(self.epoch, found.header.epoch)
+            self._add(found)
             self._end = found.end

@@ -22,7 +22,7 @@ from kilocam.recording.log.maintain.camera_thinning import FrameCutter
 from kilocam.recording.log.read.file_cache import FileCache
 from kilocam.recording.log.read.file_listing import LogFile
 from kilocam.recording.log.sealed_file import DamagedFile, SealedFile
-from kilocam.recording.log.write.recovery import RecoveryResult, recover_file
+from kilocam.recording.log.write.recovery import recover_file
 from kilocam.recording.types.erasures import Erasure
 
 TURN_S = 2.0
@@ -186,7 +186,7 @@ class DiskEraser:
         for file in (file for listing in files.listings.values() for file in listing.active):
             if any(search.changes(files.entries(file, k) or (), e) for k, e in borders.items()):
                 path, is_clear = file.path.parent, False
-                sealed = recover_file(path, file.name, self._disk, now_us(), RecoveryResult())
+                sealed = recover_file(path, file.name, self._disk, now_us())
                 found.needs_seal |= sealed is None
         return is_clear
 

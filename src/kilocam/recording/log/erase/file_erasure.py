@@ -19,12 +19,9 @@ from kilocam.recording.log.errors import FootageLocked, FormatError
 from kilocam.recording.log.file_names import parse_name
 from kilocam.recording.log.format import RecordKind
 from kilocam.recording.log.index import JITTER_TOLERANCE_US, IndexEntry, entry_of
-from kilocam.recording.log.maintain.camera_thinning import (
-    CameraRecords,
-    FrameCutter,
-    from_key_frame,
-)
+from kilocam.recording.log.maintain.camera_thinning import CameraRecords, FrameCutter
 from kilocam.recording.log.maintain.rewrite import IsTaken, locked_for_rewrite, replace_file
+from kilocam.recording.log.read.piece_parts import from_key_frame
 from kilocam.recording.log.scan import ScannedRecord, scan
 from kilocam.recording.log.sealed_file import read_at
 from kilocam.recording.types.erasures import Erasure, erased_gap
@@ -208,7 +205,7 @@ class _StreamErasure:
         """A piece from its key frame on. In an open GOP, erased pictures may follow that frame."""
         if not (read := self._read(entry)):
             return None
-        piece = from_key_frame(*read)
+        piece = from_key_frame(read[0], read[1].clock_rate)
         packets, payload = self._packets(piece, read[1]), bytearray(piece.payload)
         limit_us = piece.key_us - _ROUNDING_US
         key_at = next((at for at, _, at_us in packets if at_us >= limit_us), 0)

@@ -18,9 +18,8 @@ from kilocam.recording.log.format import (
     HeaderTemplate,
     RecordKind,
     checked_piece,
-    gap_payload,
+    pack_gap,
     pack_piece,
-    pack_record,
     payload_matches,
     session_of,
 )
@@ -28,6 +27,7 @@ from kilocam.recording.log.gop_tracker import MAX_GOP_US
 from kilocam.recording.log.index import JITTER_TOLERANCE_US, IndexEntry
 from kilocam.recording.log.maintain.event_pieces import PieceUse, choose_event_pieces
 from kilocam.recording.log.maintain.retention_policy import FootageChange
+from kilocam.recording.log.read.piece_parts import from_key_frame
 from kilocam.recording.log.sealed_file import read_raw_record
 
 _MAX_KEY_PIECES = 8
@@ -152,16 +152,7 @@ class CameraRecords:
 
     def pack_gap(self, entry: IndexEntry, gap: Gap) -> OrderedRecord:
         """A gap that takes the place of the pieces from `entry` on."""
-        payload = gap_payload(gap)
-        header = pack_record(
-            self._template(entry),
-            RecordKind.GAP,
-            entry.sequence,
-            payload,
-            wall_us=gap.start_us,
-            duration_us=gap.end_us - gap.start_us,
-        )
-        return self._stored(entry, header, payload)
+        return self._stored(entry, *pack_gap(self._template(entry), entry.sequence, gap))
 
     def _template(self, entry: IndexEntry) -> HeaderTemplate:
         return self._templates.get(entry.session) or HeaderTemplate(self._key, 0, entry.session)
@@ -233,7 +224,7 @@ class CameraThinning:
         if piece.flags & PieceFlag.DAMAGED:
             return self._records.copy(entry)  # a new hash would hide the damage
         if is_first:
-            cut = from_key_frame(piece, track)
+            cut = from_key_frame(piece, track.clock_rate)
         else:
             cut = piece._replace(payload=self._cutter.whole_frames(track, piece.payload))
             if len(cut.payload) == len(piece.payload):
@@ -270,7 +261,7 @@ class CameraThinning:
                 continue
             piece = self._records.piece(entry)
             if entry.key_us and not piece.flags & PieceFlag.DAMAGED:
-                key = from_key_frame(piece, track)
+                key = from_key_frame(piece, track.clock_rate)
                 payloads = chain([key.payload], self._payloads_after(number))
                 if packets := self._cutter.key_frame(track, payloads, key.media_ts):
                     yield (
@@ -301,18 +292,6 @@ class CameraThinning:
         yield self._records.pack_piece(entry, lasting)
         if until_us - end_us > JITTER_TOLERANCE_US:
             yield self._records.pack_expired(entry, end_us, until_us)
-
-
-def from_key_frame(piece: Piece, track: Track) -> Piece:
-    """A piece without the packets before its key frame."""
-    skipped_us = piece.key_us - piece.wall_us
-    return piece._replace(
-        wall_us=piece.key_us,
-        duration_us=max(1, piece.duration_us - skipped_us),
-        media_ts=piece.media_ts + round(skipped_us * track.clock_rate / 1_000_000),
-        key_offset=0,
-        payload=piece.payload[max(0, piece.key_offset) :],
-    )
 
 
 def _packet_channels(payload: bytes) -> list[int]:

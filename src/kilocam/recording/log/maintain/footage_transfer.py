@@ -32,7 +32,7 @@ from kilocam.recording.log.format import (
     RecordKind,
     file_payload,
     gap_of,
-    gap_payload,
+    pack_gap,
     pack_piece,
     pack_record,
     payload_matches,
@@ -43,7 +43,7 @@ from kilocam.recording.log.format import (
 )
 from kilocam.recording.log.read.archive import Archive
 from kilocam.recording.log.scratch_key import ScratchKey
-from kilocam.recording.log.write.recovery import RecoveryResult, recover_file
+from kilocam.recording.log.write.recovery import recover_file
 from kilocam.recording.types.late_footage import IMPORT_EPOCH
 
 _PARTIAL_TIMEOUT_S = 7 * 86_400
@@ -77,14 +77,7 @@ def coverage_records(
         ]
         known = [gap for gap in gaps if gap.cause not in (GapCause.UNKNOWN, GapCause.AWAY)]
         for gap in sorted([*at_site, *known], key=lambda gap: gap.start_us):
-            payload = gap_payload(gap)
-            at = {"wall_us": gap.start_us, "duration_us": gap.end_us - gap.start_us}
-            yield (
-                pack_record(
-                    HeaderTemplate(key, epoch, 0), RecordKind.GAP, gap.start_us, payload, **at
-                )
-                + payload
-            )
+            yield b"".join(pack_gap(HeaderTemplate(key, epoch, 0), gap.start_us, gap))
 
 
 class FootageImporter:
@@ -260,7 +253,7 @@ def import_footage(
         disk.rename(temporary, path / str(name))
     finally:
         temporary.unlink(missing_ok=True)
-    return recover_file(path, name, disk, moment_us, RecoveryResult())
+    return recover_file(path, name, disk, moment_us)
 
 
 def _survey(upload: Path, key: ScratchKey | None) -> tuple[int, bool, bool]:

@@ -38,14 +38,6 @@ class PathRetention:
         return self.files.is_taken(name)
 
 
-def is_lock_in_place(storage: PathRetention) -> bool:
-    """Whether the locked file still has its name; a disk may have been mounted again."""
-    try:
-        return os.path.samestat(os.fstat(storage.lock), (storage.path / LOCK_FILE).stat())
-    except FileNotFoundError:
-        return False
-
-
 def unlock_path(storage: PathRetention) -> None:
     """Leave the path to another recorder, and forget its files."""
     if storage.lock >= 0:
@@ -57,8 +49,6 @@ def unlock_path(storage: PathRetention) -> None:
 
 def lock_path(storage: PathRetention) -> bool:
     """Become the recorder that deletes in the path; False if another one is."""
-    if storage.lock >= 0:
-        return True
     fd = os.open(storage.path / LOCK_FILE, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o640)
     try:
         fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)

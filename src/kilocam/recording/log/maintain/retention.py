@@ -19,14 +19,13 @@ from kilocam.core import DAY_US, HOUR_US, CameraKey, Clock
 from kilocam.core.failures import task_failure
 from kilocam.core.types.retention_rule import FootageParts, RetentionRule
 from kilocam.recording.log.copy_marks import is_copied
-from kilocam.recording.log.disk import Disk
+from kilocam.recording.log.disk import Disk, is_at_path
 from kilocam.recording.log.errors import FormatError
 from kilocam.recording.log.file_names import FileName
 from kilocam.recording.log.maintain.imported_files import find_surplus
 from kilocam.recording.log.maintain.path_retention import (
     LOCK_FILE,
     PathRetention,
-    is_lock_in_place,
     lock_path,
     unlock_path,
 )
@@ -226,7 +225,7 @@ class Retention:
             if not self._usable(storage.path):
                 unlock_path(storage)
                 return False
-            if storage.lock >= 0 and not is_lock_in_place(storage):
+            if storage.lock >= 0 and not is_at_path(storage.lock, storage.path / LOCK_FILE):
                 unlock_path(storage)
             if storage.lock < 0:
                 if not lock_path(storage):

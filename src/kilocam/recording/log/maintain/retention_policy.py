@@ -5,7 +5,7 @@ all footage in a file is that of its newest record or of its import, so footage 
 """
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Protocol
 
@@ -145,8 +145,7 @@ def plan_rewrite(
         # The last GOP of the file may reach up to an event in a later file.
         known = events.event_times(needing.keys(), from_us, to_us + MAX_GOP_US)
         for key in needing.keys() & known.keys():
-            change = needing.pop(key)
-            changes[key] = FootageChange(parts=change.parts, rule=change.rule, times=known[key])
+            changes[key] = replace(needing.pop(key), times=known[key])
     after = {key: changes[key].parts if key in changes else contents[key] for key in contents}
     left = {key: parts for key, parts in after.items() if parts}
     due_us = policy.next_due(name, {key: left[key] for key in left.keys() - needing.keys()})

@@ -23,7 +23,7 @@ from kilocam.recording.log.format import (
 )
 from kilocam.recording.log.index import IndexEntry
 from kilocam.recording.log.read.file_cache import FileCache
-from kilocam.recording.log.sealed_file import SealedFile, read_raw_record
+from kilocam.recording.log.sealed_file import SealedFile, read_record
 from kilocam.recording.types.late_footage import LATE_EPOCH
 
 type CameraRange = tuple[CameraKey, int, int]
@@ -152,8 +152,7 @@ class BatchReader:
 
 
 def _intact_record(file: _FileEntries, entry: IndexEntry) -> tuple[RecordHeader, bytes]:
-    header, record = read_raw_record(file.fd, entry.offset, entry.length, file.path)
-    payload = record[header.header_length :]
+    header, payload = read_record(file.fd, entry.offset, entry.length, file.path)
     if header.key_id or not payload_matches(header, payload):
         raise FormatError("the record is encrypted or damaged", file.path, entry.offset)
     return header, payload

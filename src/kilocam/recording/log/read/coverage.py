@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from operator import attrgetter
 
-from kilocam.core import Gap, GapCause, PieceFlag, Span, merge_spans
+from kilocam.core import Gap, GapCause, PieceFlag, Span, group_values, merge_spans
 from kilocam.recording.log.format import RecordKind
 from kilocam.recording.log.index import JITTER_TOLERANCE_US, IndexEntry
 from kilocam.recording.log.read.sources import CameraEntries, SourceEntries
@@ -25,11 +25,12 @@ def footage_spans(files: Iterable[CameraEntries], from_us: int, to_us: int) -> l
 
     Jitter is closed within each epoch, so that another recorder's gap does not show through (C2).
     """
-    epochs: dict[int, list[IndexEntry]] = {}
-    for file in files:
-        epochs.setdefault(file.epoch, []).extend(
-            entry for entry in file.entries if entry.overlaps(from_us, to_us)
-        )
+    epochs = group_values(
+        (file.epoch, entry)
+        for file in files
+        for entry in file.entries
+        if entry.overlaps(from_us, to_us)
+    )
     return [
         Span(start_us=entry.wall_us, end_us=entry.end_us)
         for entries in epochs.values()

@@ -190,12 +190,8 @@ class FileCache:
         except OSError, FormatError:
             return None
 
-    def find(self, identity: FileIdentity) -> Path | None:
-        """The current path of a file, which changes when the file is sealed."""
-        found = self._find(identity)
-        return None if found is None else found.path
-
-    def _find(self, identity: FileIdentity) -> LogFile | None:
+    def find(self, identity: FileIdentity) -> LogFile | None:
+        """A file with its current name, which changes when it is sealed; None if it is gone."""
         for directory in self._directories:
             directory.invalidate()
         created_us = identity[1]
@@ -211,7 +207,7 @@ class FileCache:
         """The file with its current name: once it is sealed, its index replaces a scan."""
         if log_file.name.sealed or log_file.path.exists():
             return log_file
-        return self._find(log_file.identity) or log_file
+        return self.find(log_file.identity) or log_file
 
     def cameras_in(self, log_file: LogFile) -> list[CameraKey]:
         """Cameras in a file."""
@@ -272,10 +268,10 @@ class FileCache:
     def scan(self, log_file: LogFile) -> ActiveFileScan | None:
         """Scan the new records of an active file; None if it was deleted."""
         with self._lock:
-            found = self._scans.setdefault(log_file.path, ActiveFileScan(log_file.path))
-            path = log_file.path if log_file.path.exists() else self.find(log_file.identity)
-            if path is None:
+            found = self._scans.setdefault(log_file.path, ActiveFileScan())
+            current = log_file if log_file.path.exists() else self.find(log_file.identity)
+            if current is None:
                 return None
-            with contextlib.suppress(FileNotFoundError), path.open("rb") as opened:
+            with contextlib.suppress(FileNotFoundError), current.path.open("rb") as opened:
                 found.refresh(opened.fileno())
             return found

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from kilocam.core import CameraKey
+from kilocam.core import CameraKey, group_values
 from kilocam.recording.log.encryption import NO_KEYS
 from kilocam.recording.log.file_names import parse_name
 from kilocam.recording.log.format import RecordKind
@@ -74,9 +74,7 @@ class LocalFiles:
 
 def _outlined(files: list[CameraEntries]) -> list[CameraEntries]:
     """The first file of each epoch gets the joined pieces of all of them."""
-    epochs: dict[int, list[IndexEntry]] = {}
-    for file in files:
-        epochs.setdefault(file.epoch, []).extend(file.entries)
+    epochs = group_values((file.epoch, entry) for file in files for entry in file.entries)
     return [
         replace(
             file,

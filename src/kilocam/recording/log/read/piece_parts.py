@@ -38,23 +38,28 @@ def piece_part(session: CameraSession, piece: Piece, part: PiecePart | None) -> 
     """One part of a piece; all of it with None."""
     if part is None or piece.key_offset < 0:
         return piece
-    before_us = piece.key_us - piece.wall_us
     if part is PiecePart.BEFORE_KEY:
         return piece._replace(
-            duration_us=max(0, before_us),
+            duration_us=max(0, piece.key_us - piece.wall_us),
             key_offset=-1,
             key_us=0,
             flags=piece.flags & ~PieceFlag.KEY | PieceFlag.CUT,
             payload=piece.payload[: piece.key_offset],
         )
     rate = next((track.clock_rate for track in session.tracks if track.media == "video"), 0)
+    cut = from_key_frame(piece, rate)
+    return cut._replace(flags=cut.flags | PieceFlag.CUT) if piece.key_offset else cut
+
+
+def from_key_frame(piece: Piece, clock_rate: int) -> Piece:
+    """A piece without the packets before its key frame."""
+    skipped_us = piece.key_us - piece.wall_us
     return piece._replace(
         wall_us=piece.key_us,
-        duration_us=max(1, piece.duration_us - before_us),
-        media_ts=piece.media_ts + round(before_us * rate / 1_000_000),
+        duration_us=max(1, piece.duration_us - skipped_us),
+        media_ts=piece.media_ts + round(skipped_us * clock_rate / 1_000_000),
         key_offset=0,
-        flags=piece.flags | PieceFlag.CUT if piece.key_offset else piece.flags,
-        payload=piece.payload[piece.key_offset :],
+        payload=piece.payload[max(0, piece.key_offset) :],
     )
 
 

@@ -200,7 +200,7 @@ class RecordReader:
                 renamed = self._files.find(camera_file.identity)
                 if renamed is None:
                     raise
-                fd = os.open(renamed, os.O_RDONLY | os.O_CLOEXEC)
+                fd = os.open(renamed.path, os.O_RDONLY | os.O_CLOEXEC)
             if len(self._fds) >= self._OPEN:
                 os.close(self._fds.pop(next(iter(self._fds))))
             self._fds[camera_file.identity] = fd

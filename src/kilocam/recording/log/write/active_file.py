@@ -24,7 +24,7 @@ from kilocam.recording.log.format import (
     PackedSession,
     RecordKind,
     file_payload,
-    gap_payload,
+    pack_gap,
     pack_piece,
     pack_record,
 )
@@ -38,7 +38,7 @@ from kilocam.recording.log.index import (
 )
 from kilocam.recording.log.options import LogOptions
 from kilocam.recording.log.write.page_cache import PageCacheLimit
-from kilocam.recording.log.write.recovery import RecoveryResult, recover_file
+from kilocam.recording.log.write.recovery import recover_file
 from kilocam.recording.log.write.write_buffer import (
     BufferedCamera,
     BufferedGap,
@@ -180,13 +180,10 @@ class ActiveFile:
         camera, packed = record.camera, record.packed
         sequence, content = record.sequence, record.value
         if isinstance(content, Gap):
-            payload = gap_payload(content)
             wall, duration = content.start_us, content.end_us - content.start_us
             template = packed.header_template if packed else camera.header_template
             number = packed.session.session if packed else 0
-            header = pack_record(
-                template, RecordKind.GAP, sequence, payload, wall_us=wall, duration_us=duration
-            )
+            header, payload = pack_gap(template, sequence, content)
             if self._encrypt is not None:
                 header, payload = self._encrypt(header, payload)
             length = len(header) + len(payload)
@@ -531,9 +528,7 @@ class DeferredSealer:
             with contextlib.suppress(FileNotFoundError):
                 # After a failed sync the page cache proves nothing, so read from the disk.
                 self._disk.forget(file)
-            sealed = recover_file(
-                self._path, name, self._disk, self._clock.wall_us(), RecoveryResult()
-            )
+            sealed = recover_file(self._path, name, self._disk, self._clock.wall_us())
         except OSError as error:
             _log.info("log file %s: cannot be sealed yet: %s", file, error)
             return False

@@ -44,7 +44,7 @@ class DiskWriter:
         disk: Disk,
         clock: Clock,
         last_moments: Callable[[], dict[str, int]],
-        on_failure: Callable[[DiskWriter], bool],
+        on_failure: Callable[[DiskWriter], None],
         on_disk_full: Callable[[Path, OSError], None],
         on_late_recovery: Callable[[RecoveryResult], None],
         marks: DiskIdentities | None = None,
@@ -58,7 +58,7 @@ class DiskWriter:
             disk: file operations.
             clock: wall clock and monotonic clock.
             last_moments: gives the last stored moment of each camera.
-            on_failure: moves the buffer to another disk; False if there is none.
+            on_failure: moves the buffer to another disk, if there is one.
             on_disk_full: asks retention for space.
             on_late_recovery: receives the state of a path that became ready after the start.
             marks: recognises disks that are not mounted.

@@ -100,21 +100,20 @@ class DiskWriterPool:
             self._writers[preferred],
         )
 
-    def abandon(self, writer: DiskWriter) -> bool:
-        """Move the cameras of a failed disk to another one (P9); False if there is none."""
+    def abandon(self, writer: DiskWriter) -> None:
+        """Move the cameras of a failed disk to another one (P9), if there is one."""
         with self._abandoning:
             if writer.buffer.closed:
-                return True
+                return
             others = [
                 other for other in self._writers if other is not writer and other.can_take_over
             ]
             if not others:
-                return False
+                return
             writer.hand_over_to(others[0])
         _log.warning(
             "storage path %s failed; its cameras are recorded on %s", writer.path, others[0].path
         )
-        return True
 
     # -- state -------------------------------------------------------------------------------
 
@@ -137,17 +136,6 @@ class DiskWriterPool:
         """Unsealed files of all disks."""
         for writer in self._writers:
             yield from writer.files()
-
-    def reported_errors(self) -> str:
-        """Current disk errors, for operators; empty if there are none."""
-        failing = [writer for writer in self._writers if writer.reported_error]
-        return "; ".join(
-            f"storage path {writer.path}: {writer.reported_error}" for writer in failing
-        )
-
-    def any_disk_works(self) -> bool:
-        """Whether at least one disk works."""
-        return any(not writer.reported_error for writer in self._writers)
 
     def _watch(self) -> None:
         """Detect disks that hang. This thread never accesses a disk itself."""

@@ -12,11 +12,11 @@ import threading
 from pathlib import Path
 
 from kilocam.core import Clock
-from kilocam.recording.log.disk import Disk
+from kilocam.recording.log.disk import Disk, is_at_path
 from kilocam.recording.log.disk_identity import HIDDEN_FILE, read_id
 from kilocam.recording.log.errors import FormatError
 from kilocam.recording.log.file_names import FileName, list_names
-from kilocam.recording.log.write.recovery import MOVING_FILE, RecoveryResult, recover_file
+from kilocam.recording.log.write.recovery import MOVING_FILE, recover_file
 
 _FIRST_WAIT_S = 1.0
 _MAX_WAIT_S = 60.0
@@ -44,10 +44,7 @@ class OpenDirectory:
 
     def in_place(self) -> bool:
         """Whether the storage path still leads to this directory."""
-        try:
-            return os.path.samestat(os.fstat(self._fd), self._path.stat())
-        except FileNotFoundError:
-            return False
+        return is_at_path(self._fd, self._path)
 
     def close(self) -> None:
         """Release the directory, so that its disk can be unmounted."""
@@ -95,7 +92,7 @@ def _files_under_mount(hidden: OpenDirectory, path: Path) -> list[FileName]:
 def _move(hidden: Path, path: Path, name: FileName, disk: Disk, clock: Clock) -> int:
     file = hidden / str(name)
     if not name.sealed:
-        sealed = recover_file(hidden, name, disk, clock.wall_us(), RecoveryResult())
+        sealed = recover_file(hidden, name, disk, clock.wall_us())
         if sealed is None:
             return 0
         file = sealed

@@ -15,9 +15,9 @@ from kilocam.recording.log.disk import Disk, lock_if_free, write_all
 from kilocam.recording.log.errors import FormatError
 from kilocam.recording.log.file_names import FileName, list_names
 from kilocam.recording.log.format import RecordKind, payload_matches
-from kilocam.recording.log.index import DURABLE_MARK, SEALED_BY_RECOVERY, IndexBuilder, seal_tail
-from kilocam.recording.log.scan import ScannedRecord, UnreadableBytes, scan
-from kilocam.recording.log.sealed_file import SealedFile, read_first_record
+from kilocam.recording.log.index import DURABLE_MARK, SEALED_BY_RECOVERY, seal_tail
+from kilocam.recording.log.scan import ScannedRecord, scan
+from kilocam.recording.log.sealed_file import ScannedIndex, SealedFile, read_first_record
 from kilocam.recording.types.late_footage import IMPORT_RECORDER
 
 STOPPED_SUFFIX = ".stopped"
@@ -37,8 +37,6 @@ class RecoveryResult:
     epoch: int = 0
     stopped: bool = False
     """Whether the recorder stopped cleanly."""
-    sealed: list[Path] = field(default_factory=list)
-    """Files that this recovery sealed."""
     unsealed: list[FileName] = field(default_factory=list)
     """Files that cannot be sealed now: the disk is full or has a bad sector."""
 
@@ -70,7 +68,7 @@ def recover(path: Path, recorder: str, disk: Disk, now_us: int, result: Recovery
     for name in list_names(path):
         if not name.sealed:
             try:
-                recover_file(path, name, disk, now_us, result)
+                recover_file(path, name, disk, now_us)
             except OSError as error:
                 _log.warning("log file %s: cannot be sealed yet: %s", path / str(name), error)
                 result.unsealed.append(name)
@@ -91,9 +89,7 @@ def mark_stopped(path: Path, recorder: str, sequence: int) -> None:
     (path / f"{recorder}{STOPPED_SUFFIX}").write_text(f"{sequence}\n")
 
 
-def recover_file(
-    path: Path, name: FileName, disk: Disk, now_us: int, result: RecoveryResult
-) -> Path | None:
+def recover_file(path: Path, name: FileName, disk: Disk, now_us: int) -> Path | None:
     """Truncate and seal an open file; None if its writer is alive or the file has no records."""
     file = path / str(name)
     try:
@@ -104,7 +100,9 @@ def recover_file(
         if not lock_if_free(fd, file):
             return None
         end = find_torn_tail(fd, os.fstat(fd).st_size)
-        index, epoch = _build_index(fd, end)
+        scanned = ScannedIndex()
+        scanned.add_records(fd, end)
+        index, epoch = scanned.index, scanned.epoch
         if not index.last_sequence:
             disk.unlink(file)
             return None
@@ -113,7 +111,6 @@ def recover_file(
         disk.sync(fd)
         sealed = path / str(name.after_sealing(index.first_us, index.last_us))
         disk.rename(file, sealed)
-        result.sealed.append(sealed)
         return sealed
     finally:
         os.close(fd)
@@ -144,16 +141,6 @@ def find_torn_tail(fd: int, size: int) -> int:
         elif found.offset >= durable:
             break
     return end
-
-
-def _build_index(fd: int, end: int) -> tuple[IndexBuilder, int]:
-    index, epoch = IndexBuilder(), 0
-    for found in scan(fd, 0, end, resync=True):
-        if isinstance(found, UnreadableBytes):
-            continue
-        index.add_header(found.offset, found.header, found.header_bytes)
-        epoch = max(epoch, found.header.epoch)
-    return index, epoch
 
 
 def _read_newest(file: Path, is_own: bool, result: RecoveryResult) -> None:

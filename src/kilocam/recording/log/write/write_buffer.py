@@ -117,7 +117,8 @@ class WriteBuffer:
         self._durable_from_take = 0
         """The first `take` with records of another disk. Earlier positions do not cover them."""
         self._records: deque[BufferedRecord] = deque()
-        self._bytes = 0
+        self.bytes = 0
+        """Bytes in the buffer."""
         self._gaps: dict[BufferedCamera, list[tuple[int, Gap]]] = {}
 
     def add_camera(self) -> None:
@@ -135,9 +136,9 @@ class WriteBuffer:
             if not self._records:
                 self.filled.set()
             self._records.append(record)
-            self._bytes += size
+            self.bytes += size
             self.pushed = record.sequence
-            if self._bytes > self.limit:
+            if self.bytes > self.limit:
                 self._drop_oldest()
         return True
 
@@ -203,19 +204,14 @@ class WriteBuffer:
 
     def _put_first(self, records: list[BufferedRecord]) -> None:
         self._records.extendleft(reversed(records))
-        self._bytes += sum(_size(record) for record in records)
+        self.bytes += sum(_size(record) for record in records)
         if self._records:
             self.filled.set()
-        if self._bytes > self.limit:
+        if self.bytes > self.limit:
             self._drop_oldest()
 
     def __len__(self) -> int:
         return len(self._records) + len(self._gaps)
-
-    @property
-    def bytes(self) -> int:
-        """Bytes in the buffer."""
-        return self._bytes
 
     def _gap_records(self) -> list[PendingRecord]:
         gap_records = [
@@ -228,17 +224,17 @@ class WriteBuffer:
     def _empty(self) -> None:
         self._gaps.clear()
         self._records.clear()
-        self._bytes = 0
+        self.bytes = 0
         self.filled.clear()
 
     def _drop_oldest(self) -> None:
-        while self._bytes > self.limit and self._records:
+        while self.bytes > self.limit and self._records:
             # Sequence numbers are wall times in microseconds, or greater (I9).
             is_recent = self.pushed - self._records[0].sequence <= PAUSE_US
-            if is_recent and self._bytes <= self._pause_limit:
+            if is_recent and self.bytes <= self._pause_limit:
                 return
             record = self._records.popleft()
-            self._bytes -= _size(record)
+            self.bytes -= _size(record)
             value = record.value
             if isinstance(value, Piece):
                 self.dropped += 1
