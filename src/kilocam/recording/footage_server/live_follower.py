@@ -16,7 +16,6 @@ class LiveFollower:
     """
 
     def __init__(self, limit: int = QUEUE_BYTES) -> None:
-        self.dropped = 0
         self._limit = limit
         self._items: deque[tuple[CameraSession, Piece]] = deque()
         self._bytes = 0
@@ -27,12 +26,10 @@ class LiveFollower:
         """Add a piece; called by the log writer, never blocks."""
         if self._skipping:
             if not piece.flags & PieceFlag.KEY:
-                self.dropped += 1
                 return
             self._skipping = False
             piece = piece._replace(flags=piece.flags | PieceFlag.DISCONTINUITY)
         elif self._bytes + len(piece.payload) > self._limit and self._items:
-            self.dropped += len(self._items)
             self._items.clear()
             self._bytes = 0
             self._skipping = True

@@ -219,9 +219,7 @@ class FootageServer:
         finally:
             self._writer.untap(key, follower.add)
             self._followed -= Counter([key])
-            disconnected.cancel()
-            with contextlib.suppress(asyncio.CancelledError, OSError):
-                await disconnected
+            await cancel_tasks([disconnected])
 
     async def _pump(
         self,

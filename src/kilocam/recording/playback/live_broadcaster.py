@@ -12,6 +12,7 @@ from contextlib import aclosing
 from typing import Self
 
 from kilocam.core import SECOND_US, CameraKey, KilocamError
+from kilocam.core.background import wait_for_event
 from kilocam.media.codecs import UNALTERED_VIEW, ViewOptions
 from kilocam.recording.playback.av_sync_cache import AvSyncCache
 from kilocam.recording.playback.browser_transcoding import TranscoderPool
@@ -51,8 +52,6 @@ class ViewerQueue:
         """The init segment to send before the next key frame."""
         self._over = False
         self._error: PlaybackError | None = None
-        self.dropped = 0
-        """Fragments dropped because the viewer was too slow."""
 
     def offer(self, message: LiveMessage) -> None:
         """Queue a message, or drop it if the queue is full."""
@@ -61,12 +60,10 @@ class ViewerQueue:
             return
         if self._at_key:
             if not message.key or self._init is None:
-                self.dropped += 1
                 return
             self._put(self._init)
             self._at_key = False
         if self._bytes + message.size > self._limit:
-            self.dropped += 1 + sum(isinstance(m, LiveFragment) for m in self._queue)
             self._queue.clear()
             self._bytes, self._at_key = 0, True
             return
@@ -93,13 +90,10 @@ class ViewerQueue:
                     raise self._error
                 return
             self._ready.clear()
-            try:
-                async with asyncio.timeout(idle_s):
-                    await self._ready.wait()
-            except TimeoutError:
+            if not await wait_for_event(self._ready, idle_s):
                 raise PlaybackError(
                     f"the camera sent no picture for {idle_s:.0f} s; see its status for the cause"
-                ) from None
+                )
 
     def _put(self, message: LiveMessage) -> None:
         self._queue.append(message)

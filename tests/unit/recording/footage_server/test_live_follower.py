@@ -34,7 +34,6 @@ async def test_slow_follower_continues_at_a_key_frame_with_discontinuity() -> No
     assert [one.wall_us for one in got] == [made(6).wall_us, made(7).wall_us]
     assert got[0].flags == PieceFlag.KEY | PieceFlag.DISCONTINUITY
     assert got[1].flags == PieceFlag.NONE
-    assert follower.dropped == 6
 
 
 async def test_single_piece_above_the_limit_is_returned() -> None:

@@ -25,7 +25,6 @@ async def test_a_viewer_gets_the_init_segment_with_the_first_key_frame() -> None
     for message in (INIT, early, key, after):
         viewer.offer(message)
     assert await drain(viewer) == [INIT, key, after]
-    assert viewer.dropped == 1
 
 
 @pytest.mark.asyncio
@@ -37,7 +36,6 @@ async def test_slow_viewer_continues_at_the_next_key_frame() -> None:
         viewer.offer(message)
     got = await drain(viewer)
     assert got == [INIT, *sent[20:25]]
-    assert viewer.dropped == 20
 
 
 @pytest.mark.asyncio
@@ -71,10 +69,12 @@ async def test_samples_that_were_read_do_not_fill_the_queue() -> None:
     viewer.offer(INIT)
     messages = viewer.messages(1)
     picture = Sample(track=1, pts=0, dts=0, duration=1, key=True, data=bytes(40))
-    for number in range(10):
-        viewer.offer(LiveFragment(data=b"", key=number == 0, wall_us=0, samples=(picture,)))
-        await anext(messages)
-    assert viewer.dropped == 0
+    sent = [LiveFragment(data=b"", key=n == 0, wall_us=n, samples=(picture,)) for n in range(10)]
+    got = []
+    for message in sent:
+        viewer.offer(message)
+        got.append(await anext(messages))
+    assert [*got, await anext(messages)] == [INIT, *sent]
 
 
 @pytest.mark.asyncio

@@ -60,7 +60,8 @@ class MachineWatcher:
         self.fetches_states = False
         self._list, self._maps, self._tls = machine_list, maps, tls
         self._every_s, self._timeout_s = every_s, timeout_s
-        self._machines: tuple[RemoteMachine, ...] = ()
+        self.known: Sequence[RemoteMachine] = ()
+        """The machines, including this one; unlike `others`, it never waits."""
         self._unprobed: set[str] = set()
         self._saved: dict[str, tuple[str, float]] = {}
         """Digest and monotonic time of the map that was last written, by machine."""
@@ -70,16 +71,11 @@ class MachineWatcher:
         )
         self._thread.start()
 
-    @property
-    def known(self) -> Sequence[RemoteMachine]:
-        """The machines, including this one, without waiting."""
-        return self._machines
-
     def others(self) -> list[RemoteMachine]:
         """The other machines; the first call waits until each has been probed."""
         if not self._ready.wait(2 * self._timeout_s):
             self._ready.set()
-        return [machine for machine in self._machines if not machine.is_local]
+        return [machine for machine in self.known if not machine.is_local]
 
     def close(self) -> None:
         """End the thread and close all connections."""
@@ -89,11 +85,11 @@ class MachineWatcher:
     async def _run(self) -> None:
         tasks: dict[RemoteMachine, asyncio.Task[None]] = {}
         while not self._closing.is_set():
-            self._machines = tuple(map(self._machine_for, read_machines(self._list)))
-            for machine in tasks.keys() - set(self._machines):
+            self.known = tuple(map(self._machine_for, read_machines(self._list)))
+            for machine in tasks.keys() - set(self.known):
                 tasks.pop(machine).cancel()
                 self._forget(machine)
-            for machine in set(self._machines) - tasks.keys():
+            for machine in set(self.known) - tasks.keys():
                 self._unprobed.add(machine.name)
                 tasks[machine] = asyncio.create_task(self._watch(machine))
             if not self._unprobed:
@@ -102,7 +98,7 @@ class MachineWatcher:
         self._ready.set()
 
     def _machine_for(self, listed: KnownMachine) -> RemoteMachine:
-        machine = next((each for each in self._machines if each.name == listed.name), None)
+        machine = next((each for each in self.known if each.name == listed.name), None)
         if machine is None:
             machine = RemoteMachine(
                 listed.name,
@@ -118,7 +114,7 @@ class MachineWatcher:
     def _forget(self, machine: RemoteMachine) -> None:
         self._unprobed.discard(machine.name)
         self._saved.pop(machine.name, None)
-        if self._machines:  # an empty list may be a damaged file
+        if self.known:  # an empty list may be a damaged file
             with contextlib.suppress(OSError):
                 self._file(machine.name).unlink()
 
@@ -171,7 +167,7 @@ class MachineWatcher:
                 if found is not None and (away.map is None or found.as_of_us > away.map.as_of_us):
                     away.map = found
 
-        lenders = [machine for machine in self._machines if not machine.has_failed]
+        lenders = [machine for machine in self.known if not machine.has_failed]
         await asyncio.gather(*map(borrow, lenders[:_MAX_LENDERS]))
 
     def _file(self, name: str) -> Path:
