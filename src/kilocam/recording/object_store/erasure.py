@@ -111,9 +111,7 @@ class StoreEraser:
         return [own, *(service.writer_of(*each) for each in self._silent(roots).items())]
 
     def _silent(self, roots: Mapping[str, Root]) -> dict[str, Root]:
-        own, limit_us = self._own.folder, self._clock.wall_us() - SILENT_AFTER_US
-        silent = {n: root for n, root in roots.items() if root.alive_us < limit_us and n != own}
-        return silent if min({own, *roots.keys() - silent.keys()}) == own else {}
+        return self._service.find_adoptable(roots, self._clock.wall_us() - SILENT_AFTER_US)
 
     def _has_work(self, folder: tuple[str, Root]) -> bool:
         name, root = folder

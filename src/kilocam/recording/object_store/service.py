@@ -275,12 +275,17 @@ class StoreService:
                 writer.delete_if_empty()
         return has_more
 
-    def _adopt(self, roots: Mapping[str, Root], now_us: int) -> None:
-        """Of the living machines, the first by name maintains all gone ones."""
+    def find_adoptable(self, roots: Mapping[str, Root], since_us: int) -> dict[str, Root]:
+        """The roots of machines that have been silent since a time, if this one stands in.
+
+        Of the living machines, the first by name does so for all.
+        """
         own = self._writer.folder
-        gone = {name for name, root in roots.items() if root.alive_us < now_us - GONE_AFTER_US}
-        is_first = min({own, *roots.keys() - gone}) == own
-        adopted = gone - {own} if is_first else set[str]()
+        silent = {n: root for n, root in roots.items() if root.alive_us < since_us and n != own}
+        return silent if min({own, *roots.keys() - silent.keys()}) == own else {}
+
+    def _adopt(self, roots: Mapping[str, Root], now_us: int) -> None:
+        adopted = self.find_adoptable(roots, now_us - GONE_AFTER_US)
         self._deleted_of_others += sum(
             self._gone[folder][0].deleted_bytes for folder in self._gone.keys() - adopted
         )
