@@ -14,7 +14,7 @@ from kilocam.core.types.camera_options import CameraOptions
 from kilocam.fleet.camera_details import CameraDetails
 from kilocam.fleet.camera_logins import share_login, split_login
 from kilocam.fleet.camera_urls import check_camera_url
-from kilocam.fleet.errors import DecryptionFailed, InvalidField, InvalidFleetRequest
+from kilocam.fleet.errors import DecryptionFailed, InvalidField, InvalidFleetRequest, missing_camera
 from kilocam.fleet.keys.address_cipher import AddressCipher
 from kilocam.fleet.types import UNSET, Assignment, Camera, CameraChange, CameraInput
 
@@ -172,6 +172,14 @@ class CameraRows:
     def _decrypted(self, row: Row, name: str) -> str:
         sealed = row[f"sealed_{name}"]
         return self._cipher.unseal(sealed, f"{row['tenant']}/{row['id']}") if sealed else ""
+
+
+async def lock_camera_row(transaction: Transaction, tenant: str, camera: str) -> Row:
+    """A stored camera, locked until the transaction ends; raises `FleetNotFound`."""
+    row = await transaction.fetchrow(_SQL["camera"], tenant, camera)
+    if row is None:
+        raise missing_camera(tenant, camera)
+    return row
 
 
 async def load_camera_names(transaction: Transaction, tenant: str) -> tuple[NamedCamera, ...]:

@@ -55,6 +55,11 @@ class FleetUnavailable(FleetError):
     """The database does not answer."""
 
 
+def missing_camera(tenant: str, camera: str) -> FleetNotFound:
+    """The error for a camera that does not exist, or that the caller must not know of."""
+    return FleetNotFound(f"camera {camera!r} does not exist in tenant {tenant!r}")
+
+
 def parse_duration_field(field: str, text: str) -> int:
     """Microseconds of a duration; an error names the field."""
     try:

@@ -19,7 +19,12 @@ from kilocam.core.database.named_queries import load_queries
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.camera_address import CameraHosts, connected_hosts
 from kilocam.fleet.camera_details import CameraDetails
-from kilocam.fleet.camera_rows import CameraRows, camera_from_row, load_camera_names
+from kilocam.fleet.camera_rows import (
+    CameraRows,
+    camera_from_row,
+    load_camera_names,
+    lock_camera_row,
+)
 from kilocam.fleet.documents import DocumentStore
 from kilocam.fleet.errors import DecryptionFailed, FleetConflict, FleetNotFound, InvalidFleetRequest
 from kilocam.fleet.event_sourcing import (
@@ -196,7 +201,7 @@ class Fleet:
             await append_event(
                 transaction, tenant, aggregate, CAMERA_ADDED, data, actor=actor, version=version
             )
-            return camera_from_row(await self._row(transaction, tenant, camera.id))
+            return camera_from_row(await lock_camera_row(transaction, tenant, camera.id))
 
     async def ensure_camera(
         self, tenant: str, camera: str, *, actor: str, name: str = ""
@@ -291,11 +296,11 @@ class Fleet:
             await self.check_change(tenant, camera, change, check)
         rows = self._camera_rows
         async with tenant_transaction(self._database, tenant) as transaction:
-            row = await self._row(transaction, tenant, camera)
+            row = await lock_camera_row(transaction, tenant, camera)
             _check_changeable(row, expected)
             wanted = rows.restrict(row, rows.apply_change(row, change), by_tenant=bool(check))
             await self._store(transaction, row, wanted, declared=False, actor=actor)
-            return camera_from_row(await self._row(transaction, tenant, camera))
+            return camera_from_row(await lock_camera_row(transaction, tenant, camera))
 
     async def check_change(
         self, tenant: str, camera: str, change: CameraChange, check: AddressCheck
@@ -316,7 +321,7 @@ class Fleet:
             FleetConflict: its version is not `expected`, or the configuration file declares it.
         """
         async with tenant_transaction(self._database, tenant) as transaction:
-            row = await self._row(transaction, tenant, camera)
+            row = await lock_camera_row(transaction, tenant, camera)
             _check_changeable(row, expected)
             await _append(transaction, row, CAMERA_REMOVED, {}, actor)
 
@@ -354,7 +359,7 @@ class Fleet:
             await append_event(
                 transaction, tenant, aggregate, kind, data, actor=actor, version=last + 1
             )
-            return camera_from_row(await self._row(transaction, tenant, camera))
+            return camera_from_row(await lock_camera_row(transaction, tenant, camera))
 
     async def set_declared_cameras(
         self,
@@ -383,7 +388,7 @@ class Fleet:
                 else:
                     await self._store(transaction, row, camera, declared=True, actor=actor)
             for vanished in sorted(before - {camera.id for camera in cameras}):
-                row = await self._row(transaction, tenant, vanished)
+                row = await lock_camera_row(transaction, tenant, vanished)
                 fate = fate_of(CameraKey(tenant, vanished))
                 if fate == "remove":
                     await _append(transaction, row, CAMERA_REMOVED, {}, actor)
@@ -393,15 +398,9 @@ class Fleet:
                         same = self._camera_rows.apply_change(row, CameraChange())
                         await self._store(transaction, row, same, declared=False, actor=actor)
 
-    async def _row(self, transaction: Transaction, tenant: str, camera: str) -> Row:
-        row = await transaction.fetchrow(_SQL["camera"], tenant, camera)
-        if row is None:
-            raise FleetNotFound(f"camera {camera!r} does not exist in tenant {tenant!r}")
-        return row
-
     async def _read_row(self, tenant: str, camera: str) -> Row:
         async with tenant_transaction(self._database, tenant) as transaction:
-            return await self._row(transaction, tenant, camera)
+            return await lock_camera_row(transaction, tenant, camera)
 
     async def _store(
         self, transaction: Transaction, row: Row, wanted: CameraInput, *, declared: bool, actor: str

@@ -6,8 +6,7 @@ The rules of a removed camera stay, as its footage does. A new camera with the s
 import json
 import logging
 import re
-from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 from itertools import groupby
@@ -32,8 +31,9 @@ from kilocam.core.types.camera_rules import (
 )
 from kilocam.core.types.object_classes import PACKAGE
 from kilocam.core.types.object_filters import ObjectFilters
+from kilocam.fleet.camera_rows import lock_camera_row
 from kilocam.fleet.documents import Document, DocumentStore
-from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest
+from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest, missing_camera
 from kilocam.fleet.event_sourcing import (
     RULE_PUT,
     RULE_REMOVED,
@@ -149,14 +149,17 @@ async def load_rules_version(transaction: Transaction, tenant: str) -> str:
 
 
 def _parse_rows(camera: str, rows: Iterable[Row]) -> list[Rule]:
-    found = []
-    for row in rows:
-        try:
-            definition = json.dumps(row["definition"], sort_keys=True)
-            found.append(_parsed(row["name"], definition, row["version"]))
-        except (ConfigError, ValueError, TypeError, KeyError) as error:
-            _log_unreadable_rule(camera, str(error))
-    return found
+    rules = (_read_rule(camera, row["name"], row["definition"], row["version"]) for row in rows)
+    return [rule for rule in rules if rule is not None]
+
+
+def _read_rule(camera: str, name: str, definition: Mapping[str, Any], version: int) -> Rule | None:
+    """None if this release cannot read the rule."""
+    try:
+        return _parsed(name, json.dumps(definition, sort_keys=True), version)
+    except (ConfigError, ValueError, TypeError, KeyError) as error:
+        _log_unreadable_rule(camera, str(error))
+        return None
 
 
 @lru_cache(maxsize=4096)
@@ -185,7 +188,7 @@ class CameraRuleStore:
         """
         async with tenant_transaction(self._database, tenant) as transaction:
             if await transaction.fetchrow(_SQL["has_camera"], tenant, camera) is None:
-                raise _unknown_camera(tenant, camera)
+                raise missing_camera(tenant, camera)
             return await _stored_rules(transaction, tenant, camera)
 
     async def zone_names(self, tenant: str, cameras: Sequence[str]) -> Sequence[str]:
@@ -251,8 +254,8 @@ class CameraRuleStore:
             InvalidFleetRequest: the rule is not valid; the message says which part, and why.
             FleetConflict: another request changed it at the same time.
         """
-        async with self._locked_camera(tenant, camera) as transaction:
-            await _refuse_declared(transaction, tenant, camera, name)
+        async with tenant_transaction(self._database, tenant) as transaction:
+            _refuse_declared(await lock_camera_row(transaction, tenant, camera), name)
             stored = await _stored_rules(transaction, tenant, camera)
             others = [
                 r for r in await load_camera_rules(transaction, tenant, camera) if r.name != name
@@ -276,9 +279,10 @@ class CameraRuleStore:
             FleetNotFound: there is no such camera or rule.
             FleetConflict: other rules use it as their zone.
         """
-        async with self._locked_camera(tenant, camera) as transaction:
+        async with tenant_transaction(self._database, tenant) as transaction:
+            row = await lock_camera_row(transaction, tenant, camera)
             _find_rule(await _stored_rules(transaction, tenant, camera), camera, name)
-            await _refuse_declared(transaction, tenant, camera, name)
+            _refuse_declared(row, name)
             if users := rules_using_zone(
                 name, await load_camera_rules(transaction, tenant, camera)
             ):
@@ -317,23 +321,13 @@ class CameraRuleStore:
                         transaction, tenant, _aggregate(camera, name), kind, data, actor=actor
                     )
 
-    @asynccontextmanager
-    async def _locked_camera(self, tenant: str, camera: str) -> AsyncIterator[Transaction]:
-        """A transaction that locks the camera and its rules."""
-        async with tenant_transaction(self._database, tenant) as transaction:
-            if await transaction.fetchrow(_SQL["camera"], tenant, camera) is None:
-                raise _unknown_camera(tenant, camera)
-            yield transaction
 
-
-async def _refuse_declared(transaction: Transaction, tenant: str, camera: str, name: str) -> None:
-    if DECLARED_AREA_NAME.fullmatch(name):
-        row = await transaction.fetchrow(_SQL["camera"], tenant, camera)
-        if row is not None and row["declared"]:
-            raise FleetConflict(
-                f"rule {name!r} belongs to the settings file: change `ignore` of camera {camera!r} "
-                "there"
-            )
+def _refuse_declared(camera: Row, name: str) -> None:
+    if DECLARED_AREA_NAME.fullmatch(name) and camera["declared"]:
+        raise FleetConflict(
+            f"rule {name!r} belongs to the settings file: change `ignore` of camera "
+            f"{camera['id']!r} there"
+        )
 
 
 def _redactions(camera: str, stored: Sequence[StoredRule]) -> Redactions:
@@ -342,22 +336,14 @@ def _redactions(camera: str, stored: Sequence[StoredRule]) -> Redactions:
 
 def _rule_redactions(camera: str, stored: StoredRule) -> Redactions:
     """A rule that this release cannot read hides the whole picture."""
-    try:
-        rule = _parsed(stored.name, json.dumps(stored.definition, sort_keys=True), stored.version)
-    except (ConfigError, ValueError, TypeError, KeyError) as error:
-        _log_unreadable_rule(camera, str(error))
-        return REDACT_ALL
-    match rule.test:
+    rule = _read_rule(camera, stored.name, stored.definition, stored.version)
+    match rule.test if rule else None:
         case Mask(polygon=polygon):
             return (polygon,)
         case Blur(hides=hides):
             return hides
         case _:
             return REDACT_ALL
-
-
-def _unknown_camera(tenant: str, camera: str) -> FleetNotFound:
-    return FleetNotFound(f"camera {camera!r} does not exist in tenant {tenant!r}")
 
 
 async def _stored_rules(

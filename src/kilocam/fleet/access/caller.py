@@ -4,16 +4,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 
-from kilocam.fleet import (
-    DEFAULT_TENANT,
-    SYSTEM,
-    AuditEntry,
-    AuditLog,
-    FleetNotFound,
-    Principal,
-    Role,
-)
+from kilocam.fleet import DEFAULT_TENANT, SYSTEM, AuditEntry, AuditLog, Principal, Role
 from kilocam.fleet.access.problem import Problem
+from kilocam.fleet.errors import missing_camera
 
 ROLE_RANK = {Role.VIEWER: 1, Role.OPERATOR: 2, Role.SERVICE: 2, Role.ADMIN: 3}
 """A role has the permissions of all lower ranks. The role of sites has no rank."""
@@ -131,7 +124,7 @@ class Caller:
         """The caller with its role for one camera; a camera that it may not see does not exist."""
         principal = self.principal
         if not principal.sees(camera):
-            raise FleetNotFound(f"camera {camera!r} does not exist in tenant {self.tenant!r}")
+            raise missing_camera(self.tenant, camera)
         if principal.role is Role.VIEWER and camera in principal.operated:
             return replace(self, principal=replace(principal, role=Role.OPERATOR))
         return self
