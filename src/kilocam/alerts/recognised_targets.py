@@ -57,9 +57,10 @@ class RecognisedTargets:
             _check_box(given, [e for e in self.abilities if e.box and e.camera in cameras])
 
     def warning(self, given: Condition, cameras: Collection[str]) -> str:
-        """Why it misses what it waits for, in the present language; empty if nothing is amiss."""
-        if not given.implied_classes:
-            return ""
+        """Why it misses what it waits for, in the present language; empty if nothing is amiss.
+
+        The condition must have `implied_classes`.
+        """
         if not self.able_cameras(given, cameras):
             return translate(_NOT_SET_UP[given.implied_classes[0]])
         for name in given.names:

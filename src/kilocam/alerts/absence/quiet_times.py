@@ -1,12 +1,12 @@
 """Finds the times in which nothing fitted an alert for an absence. It reads nothing."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from datetime import tzinfo
 
 from kilocam.alerts.active_times import active_parts
 from kilocam.alerts.condition import Condition
-from kilocam.core import DAY_US, SECOND_US, Span, merge_spans
+from kilocam.core import DAY_US, SECOND_US, Span, merge_spans, uncovered_parts
 from kilocam.core.schedules.weekly import daily_periods
 from kilocam.core.types.active_hours import ActiveHours
 
@@ -49,11 +49,11 @@ class Timetable:
         """The same absences, each up to the event that ended it."""
         periods, busy = self.periods(searched), merge_spans(busy)
         if not self.pause_us:
-            return [period for period in periods if list(_pauses(period, busy)) == [period]]
+            return [period for period in periods if uncovered_parts(period, busy) == [period]]
         return [
             pause
             for period in periods
-            for pause in _pauses(period, busy)
+            for pause in uncovered_parts(period, busy)
             if pause.end_us - pause.start_us >= self.pause_us
         ]
 
@@ -62,14 +62,3 @@ class Timetable:
         limit_us = searched.end_us + (self.pause_us or DAY_US)
         coming = self.quiet_times(busy, replace(searched, end_us=limit_us))
         return min((e.end_us for e in coming if e.end_us > searched.end_us), default=limit_us)
-
-
-def _pauses(period: Span, busy: Sequence[Span]) -> Iterator[Span]:
-    from_us = period.start_us
-    for each in busy:
-        if each.end_us > from_us and each.start_us < period.end_us:
-            if each.start_us > from_us:
-                yield Span(start_us=from_us, end_us=each.start_us)
-            from_us = each.end_us
-    if from_us < period.end_us:
-        yield Span(start_us=from_us, end_us=period.end_us)

@@ -219,9 +219,6 @@ class Delivery:
         return max(self._retry.failed(error), least_us / 1e6)
 
 
-_log = logging.getLogger(__name__)
-
-
 class OutputStateWriter:
     """Runs beside the delivery, whose pauses can last an hour."""
 
