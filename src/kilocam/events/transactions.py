@@ -1,7 +1,7 @@
 """Transactions on the event tables, with database errors converted for their callers."""
 
-from collections.abc import AsyncIterator, Iterable, Iterator
-from contextlib import asynccontextmanager, contextmanager
+from collections.abc import AsyncIterator, Iterable
+from contextlib import AbstractContextManager, asynccontextmanager
 
 from kilocam.core import CameraKey, ConfigError
 from kilocam.core.database import (
@@ -86,16 +86,15 @@ async def storage_transaction(
         NoPartition: a day of `times_us` has none. It is requested, so try again in some seconds.
     """
     try:
-        with map_storage_errors():
-            async with database.for_tenant(tenant) as transaction:
-                yield transaction
-    except ResultRejected as error:
+        async with database.for_tenant(tenant) as transaction:
+            yield transaction
+    except (UnknownTenant, NoPartition, RowRejected, ConfigError) as error:
         days = valid_days(times_us)
-        if not (days and isinstance(error.__cause__, NoPartition)):
-            raise
+        if not (days and isinstance(error, NoPartition)):
+            raise ResultRejected(str(error)) from error
         for day in days:
             await request_partitions(database, day)
-        raise error.__cause__ from None
+        raise
 
 
 @asynccontextmanager
@@ -108,17 +107,6 @@ async def locked_storage_transaction(
         yield transaction
 
 
-@contextmanager
-def map_event_errors() -> Iterator[None]:
+def map_event_errors() -> AbstractContextManager[None]:
     """Convert database errors to errors of this package."""
-    with map_database_errors(EventsNotFound, InvalidEventRequest, EventsUnavailable):
-        yield
-
-
-@contextmanager
-def map_storage_errors() -> Iterator[None]:
-    """Raise `ResultRejected` for permanent database errors; others pass unchanged."""
-    try:
-        yield
-    except (UnknownTenant, NoPartition, RowRejected, ConfigError) as error:
-        raise ResultRejected(str(error)) from error
+    return map_database_errors(EventsNotFound, InvalidEventRequest, EventsUnavailable)
