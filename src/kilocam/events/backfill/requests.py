@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, fields
 from typing import Any
 
-from kilocam.core import HOUR_US, CameraKey, Span, merge_spans
+from kilocam.core import HOUR_US, CameraKey, Span, group_values, merge_spans
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.operations import NewOperation, OperationState, insert_operation
@@ -357,9 +357,9 @@ async def _find_missing(
             _SQL["hours_without_windows"], tenant, cameras, from_us, recent_us, bool(to_us)
         )
     rows += await transaction.fetch(_SQL["times_without_windows"], tenant, cameras, first_us, to_us)
-    found: dict[str, list[Span]] = {}
-    for row in rows:
-        if row["end_us"] > from_us:
-            span = Span(start_us=max(row["start_us"], from_us), end_us=row["end_us"])
-            found.setdefault(row["camera"], []).append(span)
-    return found
+    spans = (
+        (row["camera"], Span(start_us=max(row["start_us"], from_us), end_us=row["end_us"]))
+        for row in rows
+        if row["end_us"] > from_us
+    )
+    return dict(group_values(spans))

@@ -6,7 +6,7 @@ be compared, so the lists are merged by rank. The description is embedded while 
 
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Protocol
 
 from kilocam.core.background import cancel_tasks
@@ -43,12 +43,12 @@ class PictureSearch(Protocol):
         """Begin a search; None if there is no model for it."""
 
 
+@dataclass(eq=False, repr=False)
 class HybridSearch:
     """Searches like `EventSearch`, and by the pictures of events too."""
 
-    def __init__(self, event_queries: EventSearch, pictures: PictureSearch) -> None:
-        self._event_queries = event_queries
-        self.pictures = pictures
+    event_queries: EventSearch
+    pictures: PictureSearch
 
     async def search(
         self,
@@ -84,7 +84,7 @@ class HybridSearch:
                 )
 
         try:
-            answer = await self._event_queries.search(
+            answer = await self.event_queries.search(
                 tenant,
                 text,
                 wanted,

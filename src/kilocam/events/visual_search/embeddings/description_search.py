@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Protocol
 
 from kilocam.core import Clock
@@ -39,39 +39,32 @@ class TextModel(Protocol):
         """
 
 
+@dataclass(eq=False, repr=False)
 class DescriptionSearch:
     """A `PictureSearch`. It covers the last 31 days of the wanted time."""
 
-    def __init__(
-        self,
-        database: TenantDatabase,
-        texts: TextModel,
-        missing: OnDemandEmbeddings,
-        nearest: NearestVectors,
-        clock: Clock,
-    ) -> None:
-        self._nearest = nearest
-        self._database = database
-        self._texts = texts
-        self._missing = missing
-        self._clock = clock
+    database: TenantDatabase
+    texts: TextModel
+    missing: OnDemandEmbeddings
+    nearest: NearestVectors
+    clock: Clock
 
     async def prepare(self, tenant: str, text: str, wanted: EventFilter) -> RankPictures | None:
         """Embed the text and request missing embeddings; None if there is no model for it."""
-        model = self._missing.embedder.description_model()
+        model = self.missing.embedder.description_model()
         labels = [e for e in stored_labels(wanted.labels) or SEEN_LABELS if e in SEEN_LABELS]
         if not model or not labels:
             return None
-        to_us = self._clock.wall_us() if wanted.to_us is None else wanted.to_us
+        to_us = self.clock.wall_us() if wanted.to_us is None else wanted.to_us
         from_us = max(wanted.from_us or 0, to_us - MAX_RANGE_US)
         wanted = replace(wanted, labels=tuple(labels))
-        earlier = await ImportedRanges(self._database).earlier_days(tenant, wanted, from_us)
+        earlier = await ImportedRanges(self.database).earlier_days(tenant, wanted, from_us)
         wanted = replace(wanted, from_us=from_us, to_us=to_us)
-        scale = self._texts.logit_scale(model)
+        scale = self.texts.logit_scale(model)
         empty = PictureMatches(model=model, from_us=from_us, judges=bool(scale))
         description, order = await asyncio.gather(
-            Description.encode(text, labels, lambda each: self._texts.encode(model, each), scale),
-            self._missing.order_missing(tenant, model, wanted, earlier=earlier),
+            Description.encode(text, labels, lambda each: self.texts.encode(model, each), scale),
+            self.missing.order_missing(tenant, model, wanted, earlier=earlier),
             return_exceptions=True,
         )
 
@@ -100,11 +93,11 @@ class DescriptionSearch:
     ) -> PictureMatches:
         """The `parts` differ only in their times."""
         wanted, vector, most = parts[0], description.search_vector, limit + EXTRA_CANDIDATES
-        async with read_vectors(self._database, tenant) as vectors:
+        async with read_vectors(self.database, tenant) as vectors:
             found = [
                 each
                 for part in parts
-                for each in await self._nearest.find(vectors, empty.model, vector, part, most)
+                for each in await self.nearest.find(vectors, empty.model, vector, part, most)
             ]
             found = sorted(found, key=lambda each: -float(each.vector @ vector))[:most]
             found = [each for each in found if each.label in description.neutral]
@@ -123,5 +116,5 @@ class DescriptionSearch:
             empty,
             good=tuple(each for each in matches if each.event.id in good),
             closest=tuple(each for each in matches if each.event.id not in good),
-            problem=self._missing.problem(empty.model),
+            problem=self.missing.problem(empty.model),
         )

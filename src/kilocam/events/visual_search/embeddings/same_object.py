@@ -83,12 +83,12 @@ class _Comparison:
 _NO_COMPARISON = _Comparison(candidates={}, similarities={})
 
 
+@dataclass(eq=False, repr=False)
 class SameObjectSearch:
     """Compares stored embeddings, and has missing ones made."""
 
-    def __init__(self, database: TenantDatabase, missing: OnDemandEmbeddings) -> None:
-        self._database = database
-        self._missing = missing
+    database: TenantDatabase
+    missing: OnDemandEmbeddings
 
     async def find(
         self, tenant: str, event: Event, wanted: EventFilter, *, limit: int = 20, wait_s: float = 0
@@ -111,7 +111,7 @@ class SameObjectSearch:
         """The embeddings of an event, one for each model; raises like `find`."""
         examples, found = await self._examples(tenant, event), []
         labels = similar_labels(event.label)
-        async with read_vectors(self._database, tenant) as vectors:
+        async with read_vectors(self.database, tenant) as vectors:
             for model, each in examples.items():
                 samples = await vectors.camera_samples(model, each.start_us, [each.camera], labels)
                 size, mean = samples.get(each.camera, CameraSample(1, each.vector))
@@ -148,7 +148,7 @@ class SameObjectSearch:
             for each in appearances
         }
         same = await self._find(tenant, examples, wanted, check_limit(limit), wait_s)
-        embedder = self._missing.embedder
+        embedder = self.missing.embedder
         models = {embedder.description_model(), embedder.appearance_model()}
         if not same.found and models.isdisjoint(examples):
             raise NoEmbedding(f"its pictures are not compared: add the model {min(examples)}")
@@ -162,7 +162,7 @@ class SameObjectSearch:
         limit: int,
         wait_s: float,
     ) -> SameObjects:
-        embedder = self._missing.embedder
+        embedder = self.missing.embedder
         large, small = embedder.description_model(), embedder.appearance_model()
         if small not in examples or small == large:
             # Embeddings of a model that is no longer in use can still be compared.
@@ -171,29 +171,29 @@ class SameObjectSearch:
         found, unseen = await self._compare(tenant, examples, (large, small), wanted, limit)
         if best not in (embedder.description_model(), embedder.appearance_model()):
             return found
-        order = await self._missing.order_missing(tenant, best, wanted, unseen[:_MAX_CONFIRMED])
+        order = await self.missing.order_missing(tenant, best, wanted, unseen[:_MAX_CONFIRMED])
         await order.wait(wait_s)
         progress = order.progress
         if order.has_progress:
             found, _ = await self._compare(tenant, examples, (large, small), wanted, limit)
-        problem = self._missing.problem(best) if progress.unchecked else ""
+        problem = self.missing.problem(best) if progress.unchecked else ""
         return replace(found, progress=progress, problem=problem)
 
     async def _examples(self, tenant: str, event: Event) -> dict[str, StoredVector]:
         """The embeddings of the event by model; missing ones are made now."""
-        async with read_vectors(self._database, tenant) as vectors:
+        async with read_vectors(self.database, tenant) as vectors:
             examples = await vectors.of_event(event.id)
-        embedder = self._missing.embedder
+        embedder = self.missing.embedder
         large = embedder.description_model()
         small = "" if examples.keys() - {large} else embedder.appearance_model()
         models = {small, large} - {"", *examples}
         if models and event.shows_object:
             for model in models:
-                await self._missing.order_one(tenant, model, event).wait(EXAMPLE_WAIT_S)
-            async with read_vectors(self._database, tenant) as vectors:
+                await self.missing.order_one(tenant, model, event).wait(EXAMPLE_WAIT_S)
+            async with read_vectors(self.database, tenant) as vectors:
                 examples = await vectors.of_event(event.id)
         if not examples:
-            problem = next(filter(None, map(self._missing.problem, sorted(models))), "")
+            problem = next(filter(None, map(self.missing.problem, sorted(models))), "")
             raise NoEmbedding(
                 "Only people, animals and things can be compared."
                 if not event.shows_object
@@ -210,7 +210,7 @@ class SameObjectSearch:
         limit: int,
     ) -> tuple[SameObjects, list[Event]]:
         """The best events, and those of them that the large model has not seen."""
-        async with read_vectors(self._database, tenant) as vectors:
+        async with read_vectors(self.database, tenant) as vectors:
             large, small = [
                 await _compare_by_model(vectors, model, examples[model], wanted)
                 if model in examples

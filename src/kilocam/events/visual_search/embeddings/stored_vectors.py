@@ -73,24 +73,24 @@ class VectorPage(NamedTuple):
         return numbers[:, _HEADER_BYTES // 2 :].astype(np.float32)
 
 
+@dataclass(eq=False, repr=False)
 class VectorReader:
     """Reads the embeddings of one tenant, in one transaction."""
 
-    def __init__(self, transaction: Transaction, tenant: str) -> None:
-        self._transaction = transaction
-        self.tenant = tenant
+    transaction: Transaction
+    tenant: str
 
     async def of_event(self, id_: str) -> dict[str, StoredVector]:
         """The embeddings of an event by model, the newest first."""
         since_us = earliest_row_us([id_])
-        rows = await self._transaction.fetch(_SQL["of_event"], self.tenant, id_, since_us)
+        rows = await self.transaction.fetch(_SQL["of_event"], self.tenant, id_, since_us)
         return {row["model"]: StoredVector.from_row(row) for row in rows}
 
     async def nearest(
         self, model: str, vector: Floats, wanted: EventFilter, limit: int
     ) -> list[StoredVector]:
         """The embeddings with the largest cosine to a vector; `wanted` has both times."""
-        await use_custom_plans(self._transaction, index_candidates(wanted))
+        await use_custom_plans(self.transaction, index_candidates(wanted))
         sql = _SQL["nearest"].replace("halfvec(0)", f"halfvec({len(vector)})")
         return await self._fetch(sql, model, wanted, vector_literal(vector.tolist()), limit)
 
@@ -98,13 +98,13 @@ class VectorReader:
         self, model: str, starts: Mapping[str, int], wanted: EventFilter
     ) -> list[StoredVector]:
         """The embeddings of events that pass a filter; `starts` has each one's `start_us`."""
-        await use_custom_plans(self._transaction)
+        await use_custom_plans(self.transaction)
         return await self._fetch(_SQL["of_events"], model, wanted, [*starts], [*starts.values()])
 
     async def by_id(self, model: str, events: Sequence[Event]) -> dict[str, tuple[int, Floats]]:
         """The embeddings of one or more events, each with the time of its picture."""
-        await use_custom_plans(self._transaction)
-        rows = await self._transaction.fetch(
+        await use_custom_plans(self.transaction)
+        rows = await self.transaction.fetch(
             _SQL["by_id"],
             self.tenant,
             model,
@@ -116,7 +116,7 @@ class VectorReader:
 
     async def count_new(self, model: str, since: Mapping[int, int], most: int) -> dict[int, int]:
         """How many embeddings were stored since a time; both by the start of the day, without 0."""
-        rows = await self._transaction.fetch(
+        rows = await self.transaction.fetch(
             _SQL["count_new"], self.tenant, model, [*since], [*since.values()], most
         )
         return {row["day_us"]: row["count"] for row in rows}
@@ -134,33 +134,33 @@ class VectorReader:
         self, model: str, after: tuple[int, bytes], to_us: int, limit: int
     ) -> VectorPage | None:
         """The embeddings that follow a start and an id; None if there are no more before a time."""
-        await use_custom_plans(self._transaction)
-        rows = await self._transaction.fetch(_SQL["page"], self.tenant, model, *after, to_us, limit)
+        await use_custom_plans(self.transaction)
+        rows = await self.transaction.fetch(_SQL["page"], self.tenant, model, *after, to_us, limit)
         return VectorPage(*zip(*(row.values() for row in rows), strict=True)) if rows else None
 
     async def now_us(self) -> int:
         """The database's time."""
-        return int(await self._transaction.fetchval(_SQL["now"]))
+        return int(await self.transaction.fetchval(_SQL["now"]))
 
     async def around(
         self, model: str, at_us: int, wanted: EventFilter, limit: int
     ) -> list[StoredVector]:
         """Up to `limit` embeddings right before a time, and as many right after it."""
-        await use_custom_plans(self._transaction)
+        await use_custom_plans(self.transaction)
         return await self._fetch(_SQL["around"], model, wanted, at_us, limit)
 
     async def camera_samples(
         self, model: str, at_us: int, cameras: Collection[str], labels: Sequence[str]
     ) -> dict[str, CameraSample]:
         """What objects of some classes usually look like on some cameras, around a time."""
-        await use_custom_plans(self._transaction)
+        await use_custom_plans(self.transaction)
         wanted = EventFilter(
             cameras=tuple(cameras),
             labels=tuple(labels),
             from_us=at_us - _MEAN_RANGE_US,
             to_us=at_us + _MEAN_RANGE_US,
         )
-        rows = await self._transaction.fetch(
+        rows = await self.transaction.fetch(
             _SQL["camera_means"], self.tenant, model, *filter_parameters(wanted), at_us, MEAN_SAMPLE
         )
         return {row["camera"]: CameraSample(row["count"], _decode(row["vector"])) for row in rows}
@@ -168,13 +168,13 @@ class VectorReader:
     async def events(self, embeddings: Sequence[StoredVector]) -> dict[str, Event]:
         """The events of embeddings, by id."""
         starts = {each.id: each.start_us for each in embeddings}
-        found = await fetch_embedded_events(self._transaction, self.tenant, starts)
+        found = await fetch_embedded_events(self.transaction, self.tenant, starts)
         return {event.id: event for event in found}
 
     async def _fetch(
         self, sql: str, model: str, wanted: EventFilter, *more: object
     ) -> list[StoredVector]:
-        rows = await self._transaction.fetch(
+        rows = await self.transaction.fetch(
             sql, self.tenant, model, *filter_parameters(wanted), *more
         )
         return [StoredVector.from_row(row) for row in rows]
