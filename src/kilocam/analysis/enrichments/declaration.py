@@ -126,10 +126,6 @@ class EnrichmentService[RequestT: CameraRequest](ABC):
         """Yield what `looked` gets of stored footage. The memory is JSON, for the next minutes."""
         return iter(past.summaries)
 
-    def describe_omissions(self) -> str:
-        """Why it has left out work without a failure, for the result of an operation."""
-        return ""
-
     @property
     def has_lost_database(self) -> bool:
         """Whether any call of the database has failed."""

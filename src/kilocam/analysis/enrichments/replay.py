@@ -144,7 +144,6 @@ class Replay:
                 self._count_error(error)
             finally:
                 self._loop.service.counts["stored_cost_us"] += self.service.counts["cost_us"]
-            self.state.problem = self.service.describe_omissions() or self.state.problem
             return
 
     async def process(self, request: CameraRequest) -> bool:

@@ -20,11 +20,10 @@ class WorkQueue[RequestT: CameraRequest]:
     """Requests by camera, in order of arrival. Its owner decides which one comes next.
 
     Args:
-        counts: gets `added_as`, `replaced`, `crowded_out`, and the outcomes of `remove`.
+        counts: gets `wished`, `replaced`, `crowded_out`, and the outcomes of `remove`.
         identify: of a camera's requests with the same value, only the newest waits.
         max_size: more requests push out the oldest.
         has_work: false while a request only waits for further pictures.
-        added_as: the count of new requests; empty for none.
     """
 
     def __init__(
@@ -34,13 +33,11 @@ class WorkQueue[RequestT: CameraRequest]:
         *,
         max_size: float = math.inf,
         has_work: Callable[[RequestT], bool] = lambda _: True,
-        added_as: str = "wished",
     ) -> None:
         self._counts = counts
         self._identify = identify
         self._max_size = max_size
         self._has_work = has_work
-        self._added_as = added_as
         self._cameras: dict[CameraKey, dict[Hashable, RequestT]] = {}
         self._since_us: dict[tuple[CameraKey, Hashable], int] = {}
         self.is_ready: Callable[[CameraKey], bool] = lambda _: True
@@ -75,7 +72,7 @@ class WorkQueue[RequestT: CameraRequest]:
     def put(self, request: RequestT, since_us: int) -> None:
         """Add a request for a window analysed at `since_us`. A replacement keeps the place."""
         key, id_ = request.key, self._identify(request)
-        self._count(self._added_as)
+        self._count("wished")
         if (key, id_) in self._since_us:
             self._count("replaced")
         self._cameras.setdefault(key, {})[id_] = request

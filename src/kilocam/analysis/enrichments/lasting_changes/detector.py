@@ -75,10 +75,9 @@ def cells_of(box: Box) -> Mask:
 class LastingChangeDetector:
     """Watches the whole picture of one camera. Its first picture is the scene."""
 
-    def __init__(self, settle_us: int = SETTLE_US) -> None:
+    def __init__(self) -> None:
         self.at_us = 0
         """Time of the last picture."""
-        self._settle_us = settle_us
         self._obstacles = Obstacles()
         self._hidden: Mask = np.zeros((HEIGHT, WIDTH), np.bool_)
         self._begin(np.zeros((HEIGHT, WIDTH), np.float32))
@@ -139,7 +138,7 @@ class LastingChangeDetector:
         self._previous = now
 
     def _find_settled(self, now: Cells) -> list[LastingChange]:
-        rests = self.at_us - self._moved_us >= self._settle_us
+        rests = self.at_us - self._moved_us >= SETTLE_US
         left, changes = self._differs & rests, []
         for region in find_regions(left):
             place = cells_of(region.box)

@@ -81,14 +81,14 @@ class OcrEngine:
             left, top = corners.min(axis=0)
             right, bottom = corners.max(axis=0)
             box = (
-                max(0.0, (left + columns.start) / wide),
-                max(0.0, (top + rows.start) / high),
-                min(1.0, (right - left) / wide),
-                min(1.0, (bottom - top) / high),
+                max(0.0, float((left + columns.start) / wide)),
+                max(0.0, float((top + rows.start) / high)),
+                min(1.0, float((right - left) / wide)),
+                min(1.0, float((bottom - top) / high)),
             )
             clean = " ".join(text.split())
             if score >= MIN_CONFIDENCE and sum(map(str.isalnum, clean)) >= MIN_LETTERS:
-                lines.append(TextLine(text=clean, score=float(score), box=_plain_floats(box)))
+                lines.append(TextLine(text=clean, score=float(score), box=box))
         return tuple(sorted(lines, key=lambda line: -line.score)[:MAX_LINES])
 
     def locate_lines(self, bgr: NDArray[np.uint8]) -> list[Corners]:
@@ -103,11 +103,6 @@ class OcrEngine:
         if not isinstance(found, TextRecOutput) or not found.txts:
             return "", 0.0
         return found.txts[0], float(found.scores[0])
-
-
-def _plain_floats(box: Box) -> Box:
-    x, y, w, h = map(float, box)  # numpy scalars to Python floats
-    return x, y, w, h
 
 
 def _scale(picture: Picture, region: Box) -> float:
