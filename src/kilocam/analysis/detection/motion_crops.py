@@ -11,7 +11,7 @@ import numpy as np
 from kilocam.analysis.detection.colours import Pixels
 from kilocam.analysis.detection.detector import MIN_SCORE
 from kilocam.analysis.detection.plugins import ScalingDetector, detector_pixels
-from kilocam.analysis.detection.tiling import is_same_object, to_picture_boxes
+from kilocam.analysis.detection.tiling import cut_around, is_same_object, to_picture_boxes
 from kilocam.analysis.pictures import Picture
 from kilocam.core import Detection
 from kilocam.core.types.geometry import Box, covered_share, middle_of
@@ -48,7 +48,7 @@ def detect_in_crops(
             continue
         if zoom not in enlarged:
             enlarged[zoom] = detector_pixels(detector, picture, zoom)
-        pixels, crop = _cut(enlarged[zoom], region)
+        pixels, crop = cut_around(enlarged[zoom], middle_of(region), CROP_PIXELS, CROP_PIXELS)
         if (stretched := _stretch(pixels)) is pixels and zoom == 1:
             continue
         crops.append(crop)
@@ -71,16 +71,6 @@ def add_crop_objects(found: Sequence[Detection], more: Sequence[Detection]) -> l
         elif each.score > merged[at].score:
             merged[at] = replace(merged[at], score=each.score, label=each.label)
     return sorted(merged, key=lambda each: -each.score)
-
-
-def _cut(pixels: Pixels, region: Box) -> tuple[Pixels, Box]:
-    height, width, _ = pixels.shape
-    wide, high = min(width, CROP_PIXELS), min(height, CROP_PIXELS)
-    x, y = middle_of(region)
-    left = min(max(round(x * width - wide / 2), 0), width - wide)
-    top = min(max(round(y * height - high / 2), 0), height - high)
-    crop = (left / width, top / height, wide / width, high / height)
-    return pixels[top : top + high, left : left + wide], crop
 
 
 def _stretch(pixels: Pixels) -> Pixels:

@@ -40,10 +40,8 @@ class _CameraStates:
     detected_us: int = 0
     residuals: ResidualState | None = None
     progress: WindowProgress | None = None
-    starts_us: list[int] = field(default_factory=list)
-    """The windows of the last analyses ..."""
-    recent: list[tuple[bytes, WindowFindings | None]] = field(default_factory=list)
-    """... and their trackers and findings."""
+    recent: dict[int, tuple[bytes, WindowFindings]] = field(default_factory=dict)
+    """The trackers and findings of the last analyses in their order, by the start of the window."""
     others: list[Contribution] = field(default_factory=list)
     """Contributions that the tracker of the newest window has not seen."""
     incomplete_until_us: int = 0
@@ -62,7 +60,7 @@ class _CameraStates:
         self, at_us: int, *, unless_tracked: bool, stored: Sequence[Contribution] = ()
     ) -> tuple[Contribution, ...]:
         """Each event near a time, with its most precise label and its two nearest contributions."""
-        own = [each for _, found in self.recent if found for each in found.objects]
+        own = [each for _, found in self.recent.values() for each in found.objects]
         held = {(e.event_id, e.first_us) for e in (*self.others, *own)} if stored else set()
         loaded = [
             e for e in stored if e.label in SEEN_LABELS and (e.event_id, e.first_us) not in held
@@ -84,8 +82,8 @@ class _CameraStates:
         return tuple(near)
 
     def nearest_before(self, window_us: int) -> tuple[bytes, WindowFindings | None]:
-        earlier = [start_us for start_us in self.starts_us if start_us < window_us]
-        return self.recent[self.starts_us.index(max(earlier))] if earlier else (b"", None)
+        earlier = [start_us for start_us in self.recent if start_us < window_us]
+        return self.recent[max(earlier)] if earlier else (b"", None)
 
 
 class DetectionStateStore:
@@ -180,13 +178,11 @@ class DetectionStateStore:
                 changed=findings.changed,
                 stages={},
             )
-        if window_us in stored.starts_us:  # a follow-up
-            number = stored.starts_us.index(window_us)
-            del stored.starts_us[number], stored.recent[number]
-        stored.starts_us.append(window_us)
-        stored.recent.append((state.tracker, findings))
-        stored.forget(e for _, old in stored.recent[:-MAX_STATES] if old for e in old.objects)
-        del stored.starts_us[:-MAX_STATES], stored.recent[:-MAX_STATES]
+        stored.recent.pop(window_us, None)  # a follow-up moves its window to the end
+        stored.recent[window_us] = state.tracker, findings
+        if len(stored.recent) > MAX_STATES:
+            _, oldest = stored.recent.pop(next(iter(stored.recent)))
+            stored.forget(oldest.objects)
 
     def drop_partition(self, partition: int) -> None:
         """Remove the cameras of a partition."""

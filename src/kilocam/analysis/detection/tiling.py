@@ -15,7 +15,7 @@ from kilocam.analysis.detection.detector import MAX_OVERLAP
 from kilocam.analysis.detection.motion.motion_detection import MIN_CELLS, Mask
 from kilocam.analysis.pictures import Picture
 from kilocam.core import Detection
-from kilocam.core.types.geometry import Box, covered_share, iou
+from kilocam.core.types.geometry import Box, Point, covered_share, iou
 from kilocam.core.types.object_classes import KIND_OF
 
 MIN_PICTURE_HEIGHT = 720
@@ -47,13 +47,21 @@ def cut_tiles(
     if picture.height < MIN_PICTURE_HEIGHT or wide < width:
         return
     enlarged = None
-    for x, y in _tile_centres(changed, width / wide, height / high):
+    for middle in _tile_centres(changed, width / wide, height / high):
         if enlarged is None:
             enlarged = picture.rgb(wide, high)
-        left = min(max(round(x * wide - width / 2), 0), wide - width)
-        top = min(max(round(y * high - height / 2), 0), high - height)
-        part = np.ascontiguousarray(enlarged[top : top + height, left : left + width])
-        yield part, (left / wide, top / high, width / wide, height / high)
+        part, tile = cut_around(enlarged, middle, width, height)
+        yield np.ascontiguousarray(part), tile
+
+
+def cut_around(pixels: Pixels, middle: Point, width: int, height: int) -> tuple[Pixels, Box]:
+    """Up to height x width pixels, as near around a point as they fit, and their place."""
+    rows, columns, _ = pixels.shape
+    wide, high = min(columns, width), min(rows, height)
+    left = min(max(round(middle[0] * columns - wide / 2), 0), columns - wide)
+    top = min(max(round(middle[1] * rows - high / 2), 0), rows - high)
+    place = (left / columns, top / rows, wide / columns, high / rows)
+    return pixels[top : top + high, left : left + wide], place
 
 
 def to_picture_boxes(found: Sequence[Detection], tile: Box) -> list[Detection]:

@@ -5,6 +5,7 @@ from typing import NamedTuple
 import numpy as np
 
 from kilocam.analysis.detection.motion.motion_detection import HEIGHT, MIN_CELLS, WIDTH, Mask
+from kilocam.core import group_values
 from kilocam.core.types.geometry import Box
 
 _GAP_CELLS = 1
@@ -55,10 +56,7 @@ def _group_runs(runs: list[_Run]) -> list[list[_Run]]:
         for other in range(first, at):
             if runs[other][1] <= end + _GAP_CELLS and start <= runs[other][2] + _GAP_CELLS:
                 parents[root(other)] = root(at)
-    groups: dict[int, list[_Run]] = {}
-    for at, run in enumerate(runs):
-        groups.setdefault(root(at), []).append(run)
-    return list(groups.values())
+    return list(group_values((root(at), run) for at, run in enumerate(runs)).values())
 
 
 def _as_region(runs: list[_Run]) -> MotionRegion:

@@ -6,8 +6,8 @@ from 0 to 255. Each cell of the output has a box, the score for any object and o
 
 import logging
 import math
-from collections import OrderedDict
 from dataclasses import replace
+from functools import lru_cache, partial
 
 import numpy as np
 
@@ -68,7 +68,7 @@ class YoloxDetector:
         self._columns, self._labels = reported_classes(model.manifest)
         self._area = max(1.0, self.width * self.height / _NANO_PIXELS)
         self._guessed = [c for c, k in model.manifest.classes.items() if k in CAR_LOOKALIKES]
-        self._sessions: OrderedDict[tuple[int | None, int | None], OnnxSession] = OrderedDict()
+        self._session = lru_cache(MAX_SESSIONS)(partial(_open_reshaped, model, accelerator))
         self._fixed: OnnxSession | None = None
         width, height = self.input_size(1920, 1080)
         try:
@@ -134,21 +134,12 @@ class YoloxDetector:
         planes = np.full((1, 3, height, width), _PADDING, np.float32)
         planes[0, :, :rows, :columns] = pixels.transpose(2, 0, 1)[::-1]
         if self._fixed is None:
-            return [head[0] for head in self._session(width, height).run(planes)]
+            size = (None, None) if self._accelerator == "cpu" else (width, height)
+            return [head[0] for head in self._session(*size).run(planes)]
         grids = [(height // stride, width // stride) for stride in STRIDES]
         ends = np.cumsum([down * across for down, across in grids])[:-1]
         parts = np.split(self._fixed.run(planes)[0][0], ends)
         return [part.T.reshape(-1, *grid) for part, grid in zip(parts, grids, strict=True)]
-
-    def _session(self, width: int, height: int) -> OnnxSession:
-        size = (None, None) if self._accelerator == "cpu" else (width, height)
-        if size not in self._sessions:
-            model = replace(self._model, network=reshape_network(self._model.network, *size))
-            self._sessions[size] = OnnxSession(model, accelerator=self._accelerator)
-            if len(self._sessions) > MAX_SESSIONS:
-                self._sessions.popitem(last=False)
-        self._sessions.move_to_end(size)
-        return self._sessions[size]
 
     def _check(self, width: int, height: int) -> None:
         """Run the network on a black picture."""
@@ -160,7 +151,7 @@ class YoloxDetector:
                 raise ValueError(f"it has the classes 0 to {count - 1}")
 
     def _use_fixed_size(self, cause: Exception) -> None:
-        self._sessions.clear()
+        self._session.cache_clear()
         self._fixed = OnnxSession(self._model, accelerator=self._accelerator)
         try:
             self._check(self.width, self.height)
@@ -173,6 +164,13 @@ class YoloxDetector:
             self.height,
             format_error(cause),
         )
+
+
+def _open_reshaped(
+    model: Model, accelerator: Accelerator, width: int | None, height: int | None
+) -> OnnxSession:
+    network = reshape_network(model.network, width, height)
+    return OnnxSession(replace(model, network=network), accelerator=accelerator)
 
 
 def _vote(box: Box, corners: Floats, scores: Floats) -> Box:
