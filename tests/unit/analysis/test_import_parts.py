@@ -53,7 +53,7 @@ def test_only_the_same_object_continues_a_stored_event():
         seen("b", 110, 0.8, "car", still=True),
         shared=[seen("a", 99), seen("walker", 99, 0.4)],
     )
-    same, other, car = (each.objects[0] for each in join_events(part, stored))
+    same, other, car = (each.objects[0] for each in join_events(part, stored)[0])
     assert (same.event_id, same.opens, car.event_id) == ("walker", False, "parked")
     assert other.opens
     assert other.event_id != "walker"
@@ -102,7 +102,7 @@ def test_parked_car_between_two_files_continues_the_earlier_event(later):
     """The second case is a repeat after the merge."""
     places = ("earlier", 70), ("own", 100), (later, 130)
     before, own, after = (seen(id_, at_s, label="car", still=True) for id_, at_s in places)
-    [findings] = join_events(outcome(own), [before, after])
+    [findings], _ = join_events(outcome(own), [before, after])
     assert findings.objects[0].event_id == "earlier"
 
 
@@ -114,5 +114,5 @@ def test_person_who_stays_is_joined_after_a_time_behind_others(last_s, look, is_
     before = [seen("stayer", at_s) for at_s in (last_s - 10, last_s)]
     stored = [replace(each, appearance=bytes([100] * 18)) for each in before]
     again = replace(seen("a", 130, 0.15), appearance=bytes([look] * 18))
-    _, findings = join_events(outcome(seen("b", 100, 0.8), again), stored)
+    [_, findings], _ = join_events(outcome(seen("b", 100, 0.8), again), stored)
     assert (findings.objects[0].event_id == "stayer") == is_joined

@@ -18,7 +18,7 @@ from kilocam.analysis.analyst.skipped_windows import SETTLED, late_results
 from kilocam.analysis.analyst.stored_enrichments import StoredEnrichments
 from kilocam.analysis.detection.pipeline import WindowFindings
 from kilocam.analysis.errors import WorkerError, WorkerStartError
-from kilocam.analysis.imports.joined_parts import REACH_US, join_events, match_events
+from kilocam.analysis.imports.joined_parts import REACH_US, join_events
 from kilocam.analysis.imports.types import ImportOutcome, ImportPart, ImportTask, plan_parts
 from kilocam.core import CameraKey, Span, format_time, merge_spans, now_us, uncovered_parts
 from kilocam.core.background import align_pause, cancel_tasks
@@ -183,14 +183,14 @@ class ImportAnalysis:
         await ImportAnalysisOrders(OperationStore(self.database)).wait_for_days(run.tenant, times)
         async with self._storing:
             stored = await self._load_neighbours(task, outcome)
-            found = await asyncio.to_thread(join_events, outcome, stored)
+            found, merged = await asyncio.to_thread(join_events, outcome, stored)
             if state.stored_us is None:
                 counts = Counter[str](state.counts)
                 counts.update(reason.value for _, reason in outcome.skipped)
                 events = sum(each.opens for findings in found for each in findings.objects)
                 counts.update(analysed=len(found), events=events)
                 state = replace(state, stored_us=sorted(task.stored_us), counts=dict(counts))
-                await self._store(run, state, task, found, outcome, stored=stored)
+                await self._store(run, state, task, found, outcome, merged=merged)
         summaries = [
             replace(summary, objects=findings.objects)
             for findings, (_, summary) in zip(found, outcome.analysed, strict=True)
@@ -224,9 +224,8 @@ class ImportAnalysis:
         found: Sequence[WindowFindings],
         outcome: ImportOutcome,
         *,
-        stored: Sequence[Contribution],
+        merged: dict[str, str],
     ) -> None:
-        _, merged = await asyncio.to_thread(match_events, outcome, stored)
         key, results = task.key, late_results(found, (), now_us())
         skipped = [
             SkippedWindow(

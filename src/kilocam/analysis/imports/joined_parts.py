@@ -30,13 +30,18 @@ REACH_US = 300_000_000
 _ByEvent = dict[str, list[Contribution]]
 
 
-def join_events(outcome: ImportOutcome, stored: Sequence[Contribution]) -> list[WindowFindings]:
-    """The findings with their final ids; `stored` are the detections around the part, by time."""
-    ids, _ = match_events(outcome, stored)
-    return [_with_final_ids(findings, ids) for findings, _ in outcome.analysed]
+def join_events(
+    outcome: ImportOutcome, stored: Sequence[Contribution]
+) -> tuple[list[WindowFindings], dict[str, str]]:
+    """The findings with their final ids, and the earlier event for each later one that they link.
+
+    `stored` are the detections around the part, by time.
+    """
+    ids, merged = _match_events(outcome, stored)
+    return [_with_final_ids(findings, ids) for findings, _ in outcome.analysed], merged
 
 
-def match_events(
+def _match_events(
     outcome: ImportOutcome, stored: Sequence[Contribution]
 ) -> tuple[dict[str, str], dict[str, str]]:
     """The stored event for each own one, and the earlier for each later one that they link."""
