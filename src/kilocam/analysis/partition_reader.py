@@ -12,7 +12,7 @@ from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.interfaces import ResultStorage, WindowSource
 from kilocam.analysis.options import AnalysisOptions
 from kilocam.analysis.result_writer import LeasedPartition, ResultWriter
-from kilocam.analysis.retry import FAILED, TEMPORARY_ERRORS, Retry
+from kilocam.analysis.retry import TEMPORARY_ERRORS, Retry
 from kilocam.analysis.scheduling.checkpoint import CheckpointTracker
 from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.window_spans import trace_received
@@ -45,7 +45,9 @@ class PartitionReader:
 
     async def run(self, partition: int) -> None:
         """Read a partition until cancelled."""
-        resume = await self._resume(partition)
+        resume = await self.retry.attempt_until_done(
+            "resume", lambda: self.storage.load_checkpoint(partition)
+        )
         lease = self.partitions[partition]
         for key, objects in resume.objects.items():
             self.states.resume(key, objects)
@@ -119,18 +121,11 @@ class PartitionReader:
         self, partition: int, after: StreamPosition | None
     ) -> StreamBacklog | None:
         """The unread messages if they are old enough for a reader of their own, else None."""
-        while True:
-            backlog = await self.retry.attempt("read", self.source.unread(partition, after))
-            if backlog is FAILED:
-                continue
-            old = backlog and self.clock.wall_us() - backlog.since_us > self.options.backlog_age_us
-            return backlog if old else None
-
-    async def _resume(self, partition: int) -> ResumePoint:
-        while True:
-            resume = await self.retry.attempt("resume", self.storage.load_checkpoint(partition))
-            if resume is not FAILED:
-                return resume
+        backlog = await self.retry.attempt_until_done(
+            "read", lambda: self.source.unread(partition, after)
+        )
+        old = backlog and self.clock.wall_us() - backlog.since_us > self.options.backlog_age_us
+        return backlog if old else None
 
     def _offer_windows(
         self,

@@ -119,6 +119,13 @@ class Retry:
                 return result
         return FAILED
 
+    async def attempt_until_done[T](self, operation: str, call: Callable[[], Awaitable[T]]) -> T:
+        """Call until an attempt succeeds; it raises as `attempt` does."""
+        while True:
+            result = await self.attempt(operation, call())
+            if not isinstance(result, AttemptOutcome):
+                return result
+
     async def wait_after_failure(self, operation: str, error: Exception) -> None:
         """Count and log a failure, then wait."""
         self.retries[operation] += 1

@@ -77,16 +77,6 @@ class BackfillOptions:
     """Longest time to store the result of a range."""
 
 
-@dataclass(frozen=True, slots=True)
-class _PreviousRange:
-    """End of the previous range, and the detection state there."""
-
-    key: CameraKey
-    labels: frozenset[str]
-    end_us: int
-    state: DetectionState
-
-
 @dataclass(slots=True)
 class BackfillService:
     """Runs back-fill for the cameras of this process.
@@ -108,7 +98,11 @@ class BackfillService:
     """Ranges (`stretches`); windows by result (`looked`, `unreadable`, `failed`); `cost_us`."""
     problem: str = ""
     """Why back-fill does not run; empty if it does."""
-    _previous: _PreviousRange | None = field(init=False, default=None)
+    _last_state: dict[tuple[CameraKey, frozenset[str], int], DetectionState] = field(
+        init=False, default_factory=dict
+    )
+    """That of the previous range, by its camera, labels and end. A range that begins there goes on
+    with it, so that objects stay the same events."""
     _retry: Retry = field(init=False)
     _turn: asyncio.Lock = field(init=False, default_factory=asyncio.Lock)
     _failed: tuple[CameraKey, int, int] | None = field(init=False, default=None)
@@ -171,7 +165,7 @@ class BackfillService:
         """
         counts, failures = Counter[str](), 0
         objects: list[tuple[Window, Contribution]] = []
-        state = self._state_before(target)
+        state = self._last_state.get((target.key, target.labels, target.start_us), DetectionState())
         for window in target.windows:
             try:
                 outcome = await self.analyse(_task(target, window, state))
@@ -194,7 +188,7 @@ class BackfillService:
             objects += [(window, each) for each in outcome.findings.objects]
             counts["looked"] += 1
             counts["cost_us"] += outcome.cost_us
-        self._previous = _PreviousRange(target.key, target.labels, target.end_us, state)
+        self._last_state = {(target.key, target.labels, target.end_us): state}
         self.counts += counts
         return BackfillResult(
             objects=tuple(objects),
@@ -207,15 +201,6 @@ class BackfillService:
         """Return how many attempts at a range had too many failures in a row."""
         key, start_us, attempts = self._failed or (None, 0, 0)
         return attempts if (key, start_us) == (target.key, target.start_us) else 0
-
-    def _state_before(self, target: BackfillRange) -> DetectionState:
-        """Return the state to start with, so that objects stay the same events across ranges."""
-        last, start = self._previous, (target.key, target.labels, target.start_us)
-        return (
-            last.state
-            if last and (last.key, last.labels, last.end_us) == start
-            else DetectionState()
-        )
 
     async def _store(self, target: BackfillRange, result: BackfillResult) -> None:
         try:

@@ -43,28 +43,21 @@ class ComparisonOutcome:
     candidate: DetectorOutput
 
 
-class DetectorComparer:
-    """Compares two detectors, one picture at a time; not thread-safe."""
+def compare_detectors(
+    current: Detector, candidate: Detector, pictures: PictureSource, task: ComparisonTask
+) -> ComparisonOutcome:
+    """Run both detectors on the picture; not thread-safe.
 
-    def __init__(self, current: Detector, candidate: Detector, pictures: PictureSource) -> None:
-        self._current = current
-        self._candidate = candidate
-        self._pictures = pictures
+    Raises:
+        FootageError: the picture cannot be decoded.
+    """
+    picture = picture_at(pictures, task.footage, task.window.start_us, task.what)
+    return ComparisonOutcome(current=_run(current, picture), candidate=_run(candidate, picture))
 
-    def compare(self, task: ComparisonTask) -> ComparisonOutcome:
-        """Run both detectors on the picture.
 
-        Raises:
-            FootageError: the picture cannot be decoded.
-        """
-        picture = picture_at(self._pictures, task.footage, task.window.start_us, task.what)
-        return ComparisonOutcome(
-            current=self._run(self._current, picture), candidate=self._run(self._candidate, picture)
-        )
-
-    def _run(self, detector: Detector, picture: Picture) -> DetectorOutput:
-        pixels = detector_pixels(detector, picture)
-        started_ns = time.process_time_ns()
-        detections = detector.detect(pixels, picture.width / picture.height, picture.at_us)
-        cost_us = (time.process_time_ns() - started_ns) // 1000
-        return DetectorOutput(seen=tuple(detections), cost_us=cost_us)
+def _run(detector: Detector, picture: Picture) -> DetectorOutput:
+    pixels = detector_pixels(detector, picture)
+    started_ns = time.process_time_ns()
+    detections = detector.detect(pixels, picture.width / picture.height, picture.at_us)
+    cost_us = (time.process_time_ns() - started_ns) // 1000
+    return DetectorOutput(seen=tuple(detections), cost_us=cost_us)

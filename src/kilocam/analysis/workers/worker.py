@@ -13,6 +13,7 @@ import signal
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, BinaryIO
 
@@ -141,12 +142,12 @@ def _load_analyse(
 def _load_compare(
     models: Path, *names: str, accelerator: Accelerator = "cpu"
 ) -> Callable[[Any], object]:
-    from kilocam.analysis.canary.comparison import DetectorComparer
+    from kilocam.analysis.canary.comparison import compare_detectors
     from kilocam.analysis.detection.plugins import make_detector
     from kilocam.analysis.picture_reader import PictureReader
 
     detectors = [make_detector(load_model(n, models), accelerator) for n in names]
-    return DetectorComparer(detectors[0], detectors[1], PictureReader()).compare
+    return partial(compare_detectors, detectors[0], detectors[1], PictureReader())
 
 
 def main() -> None:
