@@ -124,7 +124,7 @@ async def endpoint_sse_response(
     Raises:
         ClientDisconnected: before the first event.
     """
-    first = await run_until_disconnect(request, _first(events))
+    first = await run_until_disconnect(request, anext(events))
     return sse_response(_format_events(first, events), check_access)
 
 
@@ -153,14 +153,6 @@ async def _format_events(first: tuple[str, str], events: SseEvents) -> AsyncGene
             await asyncio.wait({coming})
         else:
             await events.aclose()
-
-
-async def _first(events: SseEvents) -> tuple[str, str]:
-    try:
-        return await anext(events)
-    except BaseException:
-        await events.aclose()
-        raise
 
 
 async def run_until_disconnect[T](request: Request, working: Coroutine[Any, Any, T]) -> T:

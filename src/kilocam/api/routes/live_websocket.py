@@ -11,6 +11,7 @@ which a further viewer can start.
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import aclosing
+from functools import partial
 
 from fastapi import FastAPI
 from starlette.requests import HTTPConnection, Request
@@ -32,6 +33,7 @@ from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.stream_choice import StreamRequest
 from kilocam.fleet import Role
 from kilocam.fleet.access import Caller, Problem, Reach
+from kilocam.fleet.access.rate_limit import ConcurrencyLimit
 from kilocam.recording.playback import AccessCheck, LiveInit, LiveMessage, Playback, ViewOptions
 from kilocam.sites.forwarding.live import LiveAdmission, SiteLiveStreams
 from kilocam.sites.forwarding.site_calls import SiteCalls
@@ -48,7 +50,6 @@ class LiveWebSocket(RouteSet):
         identity: authenticates callers, and refuses pages of other sites.
         translator: translates errors to problems.
         sites: reaches the cameras of sites.
-        viewers: the largest number at once.
     """
 
     def __init__(
@@ -59,15 +60,14 @@ class LiveWebSocket(RouteSet):
         translator: ProblemTranslator,
         *,
         sites: SiteCalls | None = None,
-        viewers: int = MAX_VIEWERS,
     ) -> None:
         self._playback = playback
         self._cameras = cameras
         self._identity = identity
         self._translator = translator
         self._sites = SiteLiveStreams(sites) if sites else None
-        self._viewers = viewers
-        self._watching = 0
+        busy = f"{MAX_VIEWERS} viewers watch already; try again in a moment"
+        self._viewers = ConcurrencyLimit(MAX_VIEWERS, partial(Problem, 503, "busy", busy))
 
     @classmethod
     def add_routes(cls, app: FastAPI) -> None:
@@ -88,19 +88,12 @@ class LiveWebSocket(RouteSet):
     async def watch(self, socket: WebSocket) -> None:
         """Follow the live view of a camera (WebSocket)."""
         await socket.accept()
-        self._watching += 1
-        try:
-            async with closing_on_error(socket, self._translator, "pictures"):
+        async with closing_on_error(socket, self._translator, "pictures"):
+            with self._viewers.hold():
                 await self._serve(socket)
                 await close_socket(socket, 1000)
-        finally:
-            self._watching -= 1
 
     async def _serve(self, socket: WebSocket) -> None:
-        if self._watching > self._viewers:
-            raise Problem(
-                503, "busy", f"{self._viewers} viewers watch already; try again in a moment"
-            )
         camera = str(socket.path_params["id"])
         query = socket.query_params.items()
         params = parse_input(ViewParams, {n: v for n, v in query if n in ViewParams.model_fields})

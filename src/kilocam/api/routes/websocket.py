@@ -12,6 +12,7 @@ from starlette.websockets import WebSocket, WebSocketDisconnect
 
 from kilocam.api.problems import ProblemTranslator
 from kilocam.core import KilocamError
+from kilocam.core.background import cancel_tasks
 from kilocam.fleet.access import Problem
 
 RECHECK_S = 3.0
@@ -52,9 +53,7 @@ async def send_until_disconnect(
         while not await _first_of(send_task, disconnect_task):
             await check_access()
     finally:
-        for task in (send_task, disconnect_task):
-            task.cancel()
-        await asyncio.wait({send_task, disconnect_task})
+        await cancel_tasks([send_task, disconnect_task])
     if not send_task.cancelled():
         send_task.result()
 
@@ -83,7 +82,5 @@ async def close_socket(socket: WebSocket, code: int, reason: str = "") -> None:
 async def _wait_for_disconnect(socket: WebSocket) -> None:
     """Wait until the client disconnects; its messages are ignored."""
     with suppress(WebSocketDisconnect):
-        while True:
-            message = await socket.receive()
-            if message["type"] == "websocket.disconnect":
-                return
+        while (await socket.receive())["type"] != "websocket.disconnect":
+            pass
