@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from datetime import tzinfo
 from functools import partial
 from typing import Annotated
@@ -151,20 +152,14 @@ class PlateLists(WholeList[PlateListOut]):
     enabled: Annotated[bool, Field(description="False: the administrator has switched plates off.")]
 
 
+@dataclass(eq=False, repr=False)
 class PlateListEndpoints(EndpointSet):
     """The endpoints. They are for operators, from whom no mask hides a plate."""
 
-    def __init__(
-        self,
-        documents: DocumentStore,
-        directory: PlateDirectory,
-        zone_of: Callable[[str], tzinfo],
-        searches: SavedSearchStore,
-    ) -> None:
-        self._searches = searches
-        self._zone_of = zone_of
-        self._documents = documents
-        self._directory = directory
+    documents: DocumentStore
+    directory: PlateDirectory
+    zone_of: Callable[[str], tzinfo]
+    searches: SavedSearchStore
 
     @endpoint(
         name="list_plate_lists",
@@ -175,11 +170,11 @@ class PlateListEndpoints(EndpointSet):
     )
     async def list(self, caller: Caller, _given: Nothing) -> PlateLists:
         """All lists."""
-        lists = await self._documents.list(caller.tenant, PlateList)
+        lists = await self.documents.list(caller.tenant, PlateList)
         lists.sort(key=lambda each: each.name.casefold())
         return PlateLists(
             items=[PlateListOut(id=e.id, name=e.name, count=_count_valid(e)) for e in lists],
-            enabled=await self._directory.load(caller.tenant) is not None,
+            enabled=await self.directory.load(caller.tenant) is not None,
         )
 
     @endpoint(
@@ -191,7 +186,7 @@ class PlateListEndpoints(EndpointSet):
     )
     async def get(self, caller: Caller, given: OnePlateList) -> PlateListDetails:
         """One list."""
-        found = await self._documents.get(caller.tenant, PlateList, given.id)
+        found = await self.documents.get(caller.tenant, PlateList, given.id)
         return _details(found, self._dates(caller))
 
     @endpoint(
@@ -256,20 +251,20 @@ class PlateListEndpoints(EndpointSet):
     )
     async def remove(self, caller: Caller, given: OnePlateList) -> None:
         """Remove a list that no alert names: for such an alert, all plates would become unknown."""
-        await self._documents.get(caller.tenant, PlateList, given.id)
-        for rule in await self._documents.list(caller.tenant, NotificationRule):
+        await self.documents.get(caller.tenant, PlateList, given.id)
+        for rule in await self.documents.list(caller.tenant, NotificationRule):
             if given.id in rule.plate_lists:
                 raise FleetConflict(
                     f"a notification rule of {rule.user!r} names this list: change it first"
                 )
-        for search in await self._searches.list_searches(caller.tenant):
+        for search in await self.searches.list_searches(caller.tenant):
             if given.id in search.condition.plate_lists:
                 raise FleetConflict(f"the search {search.name!r} names this list: remove it first")
-        await self._documents.remove(caller.tenant, PlateList, given.id)
-        self._directory.refresh(caller.tenant)
+        await self.documents.remove(caller.tenant, PlateList, given.id)
+        self.directory.refresh(caller.tenant)
 
     def _dates(self, caller: Caller) -> DateReader:
-        return DateReader(zone=self._zone_of(caller.tenant), now_us=now_us())
+        return DateReader(zone=self.zone_of(caller.tenant), now_us=now_us())
 
     async def _save(
         self,
@@ -284,17 +279,15 @@ class PlateListEndpoints(EndpointSet):
 
         if given.id in (ANY_LIST, NO_LIST):
             raise InvalidField("id", f"{given.id!r} has a meaning in filters: choose another id")
-        if given.name and not await self._documents.list(caller.tenant, PlateList, [given.id]):
+        if given.name and not await self.documents.list(caller.tenant, PlateList, [given.id]):
             saved = edit(PlateList(id=given.id, name=given.name))
             if not dry_run:
-                await self._documents.put(caller.tenant, saved, replace=False)
+                await self.documents.put(caller.tenant, saved, replace=False)
         elif dry_run:
-            saved = rename_and_edit(await self._documents.get(caller.tenant, PlateList, given.id))
+            saved = rename_and_edit(await self.documents.get(caller.tenant, PlateList, given.id))
         else:
-            saved = await self._documents.change(
-                caller.tenant, PlateList, given.id, rename_and_edit
-            )
-        self._directory.refresh(caller.tenant)
+            saved = await self.documents.change(caller.tenant, PlateList, given.id, rename_and_edit)
+        self.directory.refresh(caller.tenant)
         return saved
 
 

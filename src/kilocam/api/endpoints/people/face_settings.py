@@ -1,6 +1,7 @@
 """Endpoints that switch faces on for chosen cameras. There is no other way to do that."""
 
 from collections.abc import Callable
+from dataclasses import dataclass
 from typing import Annotated
 
 from pydantic import Field
@@ -54,16 +55,14 @@ class FaceSettingsOut(RegionalAnswer):
     has_model: Annotated[bool, Field(description="This server has the model `faces`.")]
 
 
+@dataclass(eq=False, repr=False)
 class FaceSettingEndpoints(EndpointSet):
     """The endpoints."""
 
-    def __init__(
-        self, fleet: Fleet, cameras: CameraLookup, sites: SitePeople, has_model: Callable[[], bool]
-    ) -> None:
-        self._fleet = fleet
-        self._cameras = cameras
-        self._sites = sites
-        self._has_model = has_model
+    fleet: Fleet
+    cameras: CameraLookup
+    sites: SitePeople
+    has_model: Callable[[], bool]
 
     @endpoint(
         name="get_face_settings",
@@ -74,8 +73,8 @@ class FaceSettingEndpoints(EndpointSet):
     )
     async def get(self, caller: Caller, given: InLanguage) -> FaceSettingsOut:
         """The settings."""
-        own = await self._fleet.documents.get_or(caller.tenant, FaceSettings())
-        central = await self._cameras.people.load_for_central(caller.tenant)
+        own = await self.fleet.documents.get_or(caller.tenant, FaceSettings())
+        central = await self.cameras.people.load_for_central(caller.tenant)
         with use_language(given.language or current_language()):
             notice = _notice()
         return FaceSettingsOut(
@@ -85,7 +84,7 @@ class FaceSettingEndpoints(EndpointSet):
             outputs_get_names=own.outputs_get_names,
             notice=notice,
             accepted_by=own.accepted_by,
-            has_model=self._has_model(),
+            has_model=self.has_model(),
             accepted_at=format_time(own.accepted_us) if own.accepted_us else None,
         )
 
@@ -98,12 +97,12 @@ class FaceSettingEndpoints(EndpointSet):
     )
     async def put(self, caller: Caller, given: SetFaceSettings) -> FaceSettingsOut:
         """Store the settings, and pass them on to sites."""
-        tenant, documents = caller.tenant, self._fleet.documents
-        await self._fleet.ensure_tenant(tenant, actor=caller.actor)
+        tenant, documents = caller.tenant, self.fleet.documents
+        await self.fleet.ensure_tenant(tenant, actor=caller.actor)
         present = await documents.get_or(tenant, FaceSettings())
         added = sorted({*(given.cameras or ())} - present.cameras)
-        await permitted_cameras(self._cameras, caller, added)
-        sites = await self._sites.find_sites(tenant, added)
+        await permitted_cameras(self.cameras, caller, added)
+        sites = await self.sites.find_sites(tenant, added)
 
         def edit(before: FaceSettings) -> FaceSettings:
             after = before.replace(**given.model_dump(exclude_none=True, exclude={"accept_notice"}))
@@ -115,8 +114,8 @@ class FaceSettingEndpoints(EndpointSet):
             return after.replace(accepted_by=who, accepted_us=now_us(), sites=before.sites | sites)
 
         await documents.change_or(tenant, FaceSettings(), edit)
-        self._cameras.people.refresh(tenant)
-        caller.silent_regions.update(await self._sites.update(tenant))
+        self.cameras.people.refresh(tenant)
+        caller.silent_regions.update(await self.sites.update(tenant))
         return await self.get(caller, InLanguage())
 
 

@@ -4,6 +4,7 @@ The audit log cannot be changed, so it gets a person's id and never the name. It
 that is called `name` in Python; therefore the models here have `person` with an alias.
 """
 
+from dataclasses import dataclass
 from operator import attrgetter
 from typing import Annotated
 from unicodedata import normalize
@@ -85,25 +86,16 @@ class PersonList(WholeList[PersonOut]):
     """All known people, by name."""
 
 
+@dataclass(eq=False, repr=False)
 class PeopleEndpoints(EndpointSet):
     """The endpoints. They are for operators of all cameras, from whom no mask hides a face."""
 
-    def __init__(
-        self,
-        stores: PeopleStores,
-        sampler: FaceSampler,
-        *,
-        lookup: EventLookup,
-        faces: EventFaces,
-        sites: SitePeople,
-        copies: StoredRules,
-    ) -> None:
-        self._stores = stores
-        self._sampler = sampler
-        self._lookup = lookup
-        self._faces = faces
-        self._sites = sites
-        self._copies = copies
+    stores: PeopleStores
+    sampler: FaceSampler
+    lookup: EventLookup
+    faces: EventFaces
+    sites: SitePeople
+    copies: StoredRules
 
     @endpoint(
         name="list_people",
@@ -114,7 +106,7 @@ class PeopleEndpoints(EndpointSet):
     )
     async def list(self, caller: Caller, _given: Nothing) -> PersonList:
         """All people, also while faces are switched off: they can still be removed."""
-        people = await self._stores.list_people(caller.tenant)
+        people = await self.stores.list_people(caller.tenant)
         people.sort(key=lambda each: name_key(each.name))
         return PersonList(
             items=[PersonOut(id=e.id, person=e.name, photos=[*e.photos]) for e in people]
@@ -135,7 +127,7 @@ class PeopleEndpoints(EndpointSet):
         name = _check_name(given.person)
         await self._check_switch(caller)
         with use_language(given.language or current_language()):
-            sample = await self._sampler.from_photo(await given.body())
+            sample = await self.sampler.from_photo(await given.body())
         return await self._enrol(caller, name, sample)
 
     @endpoint(
@@ -150,12 +142,12 @@ class PeopleEndpoints(EndpointSet):
         """The event gets the name, too."""
         name = _check_name(given.person)
         await self._check_switch(caller)
-        event = (await self._lookup.find(caller, str(given.event_id))).event
+        event = (await self.lookup.find(caller, str(given.event_id))).event
         with use_language(given.language or current_language()):
-            sample = await self._faces.sample(caller, event)
+            sample = await self.faces.sample(caller, event)
         origin = PhotoOrigin(event.camera, event.start_us, event.end_us)
         person = await self._enrol(caller, name, sample, origin)
-        await self._faces.name(caller, event, person.id)
+        await self.faces.name(caller, event, person.id)
         return person
 
     @endpoint(
@@ -168,8 +160,8 @@ class PeopleEndpoints(EndpointSet):
     )
     async def remove_name(self, caller: Caller, given: OneEvent) -> None:
         """Its face then counts as not seen."""
-        found = await self._lookup.find(caller, str(given.id))
-        await self._faces.remove_name(caller, found.event)
+        found = await self.lookup.find(caller, str(given.id))
+        await self.faces.remove_name(caller, found.event)
 
     @endpoint(
         name="rename_person",
@@ -181,9 +173,9 @@ class PeopleEndpoints(EndpointSet):
     async def rename(self, caller: Caller, given: RenamePerson) -> ChangedPerson:
         """Alerts follow the name."""
         before = await self._find(caller, given.id)
-        after = await self._stores.people.rename(caller.tenant, given.id, _check_name(given.person))
-        self._stores.directory.refresh(caller.tenant)
-        await self._copies.rename_person(caller.tenant, before.name, after.name)
+        after = await self.stores.people.rename(caller.tenant, given.id, _check_name(given.person))
+        self.stores.directory.refresh(caller.tenant)
+        await self.copies.rename_person(caller.tenant, before.name, after.name)
         return await self._publish(caller, after)
 
     @endpoint(
@@ -196,9 +188,9 @@ class PeopleEndpoints(EndpointSet):
     async def remove(self, caller: Caller, given: OnePerson) -> RemovedPerson:
         """It cannot be undone."""
         person = await self._find(caller, given.id)
-        await self._copies.forget_person(caller.tenant, person.name)
-        await self._stores.remove_person(caller.tenant, person.id)
-        caller.silent_regions.update(await self._sites.update(caller.tenant))
+        await self.copies.forget_person(caller.tenant, person.name)
+        await self.stores.remove_person(caller.tenant, person.id)
+        caller.silent_regions.update(await self.sites.update(caller.tenant))
         return RemovedPerson()
 
     @endpoint(
@@ -212,7 +204,7 @@ class PeopleEndpoints(EndpointSet):
     async def photo(self, caller: Caller, given: OnePersonPhoto) -> BinaryAnswer:
         """No browser keeps it, so it is gone with the person."""
         try:
-            jpeg = await self._stores.people.load_photo(caller.tenant, given.id, given.photo_id)
+            jpeg = await self.stores.people.load_photo(caller.tenant, given.id, given.photo_id)
         except DecryptionFailed as error:
             raise Problem(409, "conflict", str(error)) from None
         headers = {"Cache-Control": "no-store"}
@@ -228,31 +220,31 @@ class PeopleEndpoints(EndpointSet):
     async def remove_photo(self, caller: Caller, given: OnePersonPhoto) -> ChangedPerson:
         """Events keep their names."""
         await self._find(caller, given.id)
-        person = await self._stores.people.remove_photo(caller.tenant, given.id, given.photo_id)
+        person = await self.stores.people.remove_photo(caller.tenant, given.id, given.photo_id)
         return await self._publish(caller, person)
 
     async def _find(self, caller: Caller, id_: str) -> KnownPerson:
-        person = await self._stores.documents.get(caller.tenant, KnownPerson, id_)
+        person = await self.stores.documents.get(caller.tenant, KnownPerson, id_)
         if not person.name:  # it belongs to the central server
             raise missing_document(KnownPerson, id_)
         return person
 
     async def _check_switch(self, caller: Caller) -> None:
-        if not (await self._stores.documents.get_or(caller.tenant, FaceSettings())).cameras:
+        if not (await self.stores.documents.get_or(caller.tenant, FaceSettings())).cameras:
             detail = "faces are switched off: an administrator chooses cameras in Known people"
             raise Problem(409, "conflict", detail)
 
     async def _enrol(
         self, caller: Caller, name: str, sample: FaceSample, origin: PhotoOrigin | None = None
     ) -> ChangedPerson:
-        person = await self._stores.people.enrol(
+        person = await self.stores.people.enrol(
             caller.tenant, name, sample.vector, sample.jpeg, origin
         )
         return await self._publish(caller, person)
 
     async def _publish(self, caller: Caller, person: KnownPerson) -> ChangedPerson:
-        self._stores.directory.refresh(caller.tenant)
-        caller.silent_regions.update(await self._sites.update(caller.tenant))
+        self.stores.directory.refresh(caller.tenant)
+        caller.silent_regions.update(await self.sites.update(caller.tenant))
         return ChangedPerson(id=person.id, person=person.name, photos=[*person.photos])
 
 

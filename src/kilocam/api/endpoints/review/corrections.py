@@ -1,6 +1,7 @@
 """Endpoints that correct the class of an event, dismiss it, or try object filters on events."""
 
 from contextlib import suppress
+from dataclasses import dataclass
 from typing import Annotated
 from uuid import UUID
 
@@ -104,22 +105,15 @@ class FilterPreview(ApiModel):
     left_out: Annotated[list[LeftOutEvent], Field(description="Newest first.")]
 
 
+@dataclass(eq=False, repr=False)
 class CorrectionEndpoints(EndpointSet):
     """All need the role operator, because the picture of a correction has no masks."""
 
-    def __init__(
-        self,
-        store: CorrectionStore,
-        events: EventQueries,
-        playback: Playback,
-        cameras: CameraLookup,
-        users: UserDirectory,
-    ) -> None:
-        self._store = store
-        self._events = events
-        self._playback = playback
-        self._cameras = cameras
-        self._users = users
+    store: CorrectionStore
+    events: EventQueries
+    playback: Playback
+    cameras: CameraLookup
+    users: UserDirectory
 
     @endpoint(
         name="correct_event",
@@ -133,10 +127,10 @@ class CorrectionEndpoints(EndpointSet):
     async def correct(self, caller: Caller, given: CorrectEvent) -> CorrectionOut:
         """Correct an event; a further request replaces the correction."""
         label, event_id, sample = _right_class(given), str(given.event_id), None
-        key = await self._cameras.key(caller.tenant, given.id)
-        if await self._store.find(key, event_id) is None:
+        key = await self.cameras.key(caller.tenant, given.id)
+        if await self.store.find(key, event_id) is None:
             sample = await self._sample(key, await self._load_object(key, event_id))
-        made = await self._store.correct(key, event_id, label, actor=caller.actor, sample=sample)
+        made = await self.store.correct(key, event_id, label, actor=caller.actor, sample=sample)
         return self._out(caller, made)
 
     @endpoint(
@@ -151,7 +145,7 @@ class CorrectionEndpoints(EndpointSet):
     )
     async def undo(self, caller: Caller, given: OneCorrection) -> Nothing:
         """Remove a correction."""
-        await self._store.undo(CameraKey(caller.tenant, given.id), str(given.event_id))
+        await self.store.undo(CameraKey(caller.tenant, given.id), str(given.event_id))
         return Nothing()
 
     @endpoint(
@@ -165,8 +159,8 @@ class CorrectionEndpoints(EndpointSet):
     )
     async def list(self, caller: Caller, given: ListCorrections) -> CorrectionList:
         """A page of corrections."""
-        key = await self._cameras.key(caller.tenant, given.id)
-        page = await self._store.page(key, given.cursor, given.limit)
+        key = await self.cameras.key(caller.tenant, given.id)
+        page = await self.store.page(key, given.cursor, given.limit)
         items = [self._out(caller, each) for each in page.items]
         return CorrectionList(items=items, next_cursor=page.next_cursor)
 
@@ -182,12 +176,12 @@ class CorrectionEndpoints(EndpointSet):
     )
     async def picture(self, caller: Caller, given: OneCorrection) -> BinaryAnswer:
         """The stored picture, or else that of the footage."""
-        key, view = await self._cameras.view(caller, given.id)
+        key, view = await self.cameras.view(caller, given.id)
         event_id = str(given.event_id)
-        if (jpeg := await self._store.picture(key, event_id)) is None:
-            if (correction := await self._store.find(key, event_id)) is None:
+        if (jpeg := await self.store.picture(key, event_id)) is None:
+            if (correction := await self.store.find(key, event_id)) is None:
                 raise no_correction(key, event_id)
-            crop, _ = await self._playback.crop(key, correction.best_us, correction.box, view)
+            crop, _ = await self.playback.crop(key, correction.best_us, correction.box, view)
             jpeg = crop.jpeg
         return BinaryAnswer(content_type="image/jpeg", body=jpeg, headers=dict(_HEADERS))
 
@@ -202,15 +196,15 @@ class CorrectionEndpoints(EndpointSet):
     )
     async def preview(self, caller: Caller, given: PreviewFilters) -> FilterPreview:
         """Changes nothing."""
-        key = await self._cameras.key(caller.tenant, given.id)
+        key = await self.cameras.key(caller.tenant, given.id)
         tried = CameraOptions.model_validate(given.model_dump())
-        rows = await self._store.preview(key, ObjectFilters(tried.min_score, tried.min_area))
+        rows = await self.store.preview(key, ObjectFilters(tried.min_score, tried.min_area))
         left_out = [LeftOutEvent(id=e["id"], area=e["area"]) for e in rows if e["is_left_out"]]
         return FilterPreview(checked=len(rows), left_out=left_out)
 
     async def _load_object(self, key: CameraKey, event_id: str) -> Event:
         with suppress(EventsNotFound):  # the same answer as for an event of another camera
-            event = await self._events.event(key.tenant, event_id)
+            event = await self.events.event(key.tenant, event_id)
             if event.camera == key.camera:
                 if event.label not in _OBJECTS or event.source is EventSource.EXTERNAL:
                     raise InvalidField("event_id", "only detected objects can be corrected")
@@ -221,12 +215,12 @@ class CorrectionEndpoints(EndpointSet):
         """The place of an object that stayed there; None if it moved or has no footage."""
         if event.source is not EventSource.ANALYSIS:
             return None
-        positions = await self._events.object_positions(key.tenant, event.id)
+        positions = await self.events.object_positions(key.tenant, event.id)
         resting = find_resting_positions(positions, event.box)
         # The event of a poster can outlast the footage of its best picture.
         for at_us in (event.best_us, resting[-1].at_us) if resting else ():
             with suppress(PlaybackError):
-                pattern, jpeg = await self._playback.place(key, at_us, event.box)
+                pattern, jpeg = await self.playback.place(key, at_us, event.box)
                 return PlaceSample(at_us=at_us, pattern=pattern, jpeg=jpeg)
         return None
 
@@ -241,7 +235,7 @@ class CorrectionEndpoints(EndpointSet):
             best=format_time(correction.best_us),
             box=box_out(correction.box),
             at=format_time(correction.at_us),
-            by=name_actor(self._users, caller.tenant, correction.actor),
+            by=name_actor(self.users, caller.tenant, correction.actor),
         )
 
 

@@ -57,11 +57,8 @@ class SiteEndpoints(EndpointSet):
         method="POST",
         needs=Role.SITE,
         status=204,
+        takes=messages.SiteEvents,
     )
-    async def tell_events(self, caller: Caller, given: messages.SiteEvents) -> Nothing:
-        """Store events."""
-        return await self._receiver.events(caller, given)
-
     @endpoint(
         name="tell_tagged_events",
         summary="For sites: send events with all their attributes.",
@@ -69,9 +66,12 @@ class SiteEndpoints(EndpointSet):
         method="POST",
         needs=Role.SITE,
         status=204,
+        takes=messages.TaggedSiteEvents,
     )
-    async def tell_tagged_events(self, caller: Caller, given: messages.TaggedSiteEvents) -> Nothing:
-        """Store them with their attributes."""
+    async def tell_events(
+        self, caller: Caller, given: messages.SiteEvents | messages.TaggedSiteEvents
+    ) -> Nothing:
+        """Store events, with their attributes if they have any."""
         return await self._receiver.events(caller, given)
 
     @endpoint(
