@@ -18,6 +18,7 @@ from websockets.typing import Subprotocol
 from kilocam.alerts.outputs.errors import OutputUnavailable
 from kilocam.core import RetryDelay, backoff
 from kilocam.core.background import wait_for_event
+from kilocam.core.errors import undo_on_error
 from kilocam.core.settings import EdgeSettings
 from kilocam.sites.bandwidth import BandwidthLimiter
 from kilocam.sites.central_route import CentralRoute
@@ -214,9 +215,6 @@ async def _connect(settings: EdgeSettings, route: CentralRoute) -> tuple[ClientC
 
 async def _read_hello(socket: ClientConnection) -> bytes:
     """The id of the process that has answered."""
-    try:
+    with undo_on_error(socket.transport.abort):
         async with asyncio.timeout(HELLO_S):
             return await socket.recv(decode=False)
-    except BaseException:
-        socket.transport.abort()
-        raise

@@ -159,12 +159,14 @@ class RegionCall[In, Out]:
         finally:
             await cancel_tasks(tasks.values())
 
-    async def at(self, caller: Caller, site: LinkedSite, value: In) -> Out:
-        """The answer of one region.
+    async def at(self, caller: Caller, site: LinkedSite | None, value: In) -> Out:
+        """The answer of one region, or without one that of this server.
 
         Raises:
             Problem: that of the function, or 503 if the region is silent.
         """
+        if site is None:
+            return await self.function(caller, value)
         if site.name in caller.silent_regions:
             raise _silent(site)
         caller.asked_regions.add(site.name)

@@ -81,10 +81,8 @@ class EventFaces:
     async def sample(self, caller: Caller, event: Event) -> FaceSample:
         """The face of an event; raises 409 if its camera is not switched on."""
         await self._check(caller, event)
-        if site := await self._links.directory.site_of(caller.tenant, event.camera):
-            found = await self._sample.at(caller, site, event.id)
-        else:
-            found = await self._sample_here(caller, event.id)
+        site = await self._links.directory.site_of(caller.tenant, event.camera)
+        found = await self._sample.at(caller, site, event.id)
         jpeg = base64.b64decode(found.jpeg_base64)
         return FaceSample(vector=tuple(found.vector), jpeg=jpeg, model=found.model)
 

@@ -149,11 +149,10 @@ class Incidents:
     ) -> ResultPage[Event]:
         """Some events of an incident, which are all in one region."""
         parts = _parse_ids([id_], caller, scope)
-        region, call = scope.split.region_of(parts[0].camera), self.calls.events
+        region = scope.split.region_of(parts[0].camera)
         caller.silent_regions.intersection_update({region})
         request = IncidentEventsRequest(scope.of(region), parts, seen, page.start, len(page))
-        site = scope.split.sites.get(region)
-        found = await (call.at(caller, site, request) if site else call.function(caller, request))
+        found = await self.calls.events.at(caller, scope.split.sites.get(region), request)
         own = [each for each in found.events if scope.has(region, each.camera)]
         return ResultPage(
             items=await self._cameras.redact_events(caller, own),

@@ -57,11 +57,7 @@ class RegionEvidence:
         """See `AbsenceEvidence`."""
         regions = await self._regions.concerned(server_caller(tenant), cameras)
         question = _question(condition, cameras, from_us, to_us)
-
-        async def ask(site: LinkedSite) -> FitPage | None:
-            return await self._ask(self._fits, site, question)
-
-        answers = await asyncio.gather(*map(ask, regions))
+        answers = await asyncio.gather(*(self._ask(self._fits, e, question) for e in regions))
         pages = [
             replace(page, fits=[each for each in page.fits if each.event.camera in site.cameras])
             for site, page in zip(regions, answers, strict=True)

@@ -178,8 +178,7 @@ class RegionalSearch(EventSearch):
         self, step: SearchStep, name: str, limits: CandidateLimits
     ) -> Sequence[SearchMatch]:
         call, step = self._shared.matches, replace(step, candidates=limits)
-        region = next((each for each in self._inquiry.regions if each.name == name), None)
-        if region is None:
+        if (region := self._split.sites.get(name)) is None:
             return (await call.function(self._caller, step)).found
         with suppress(KilocamError):
             return (await call.at(self._caller, region, step)).found

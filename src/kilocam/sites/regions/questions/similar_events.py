@@ -79,10 +79,7 @@ class SharedSimilarity:
         request = replace(request, wanted=candidate_filter(request.wanted, event))
         region = inquiry.region_of(event.camera)
         try:
-            call = self._appearances
-            seen = await (
-                call.at(caller, region, event.id) if region else call.function(caller, event.id)
-            )
+            seen = await self._appearances.at(caller, region, event.id)
         except Problem as problem:
             raise NoEmbedding(str(problem)) if problem.status == 404 else problem from None
         own, foreign = replace(request, event_id=event.id), replace(request, appearances=seen)
