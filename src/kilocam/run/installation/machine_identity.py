@@ -8,7 +8,7 @@ from pathlib import Path
 
 from blake3 import blake3
 
-from kilocam.core.files import write_atomic
+from kilocam.core.files import read_text_or_empty, write_atomic
 from kilocam.run.installation.installation import RECORDER_NAME, Installation
 from kilocam.run.installation.local_assignments import LocalAssignments
 
@@ -37,10 +37,8 @@ def prepare_to_join(installation: Installation) -> None:
 
 def log_names(installation: Installation) -> dict[str, str]:
     """For each recorder process, its name in log files, which no other machine has (blocking)."""
-    prefix = _SINGLE_PREFIX
-    with suppress(OSError, ValueError):
-        stored = (installation.data.root / _LOG_PREFIX_FILE).read_text()
-        prefix = stored if _PREFIX.fullmatch(stored) else prefix
+    stored = read_text_or_empty(installation.data.root / _LOG_PREFIX_FILE)
+    prefix = stored if _PREFIX.fullmatch(stored) else _SINGLE_PREFIX
     return {name: f"{prefix}-{n}" for n, name in enumerate(installation.recorder_names)}
 
 

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Callable
 from functools import partial
 
+from kilocam.core.background import cancel_tasks
 from kilocam.core.metrics import ReadLabelled
 from kilocam.fleet.machines import MachineState
 from kilocam.fleet.machines.overview import MachineOverview
@@ -25,9 +26,7 @@ async def main(child: RoleProcess) -> None:
         tasks = [group.create_task(each) for each in machine.tasks()]
         await child.stopping.wait()
         await machine.hand_over()
-        for task in tasks:
-            task.cancel()
-        await asyncio.wait(tasks)
+        await cancel_tasks(tasks)
         await machine.leave()
 
 

@@ -12,10 +12,12 @@ from collections import deque
 from collections.abc import Awaitable
 from contextlib import suppress
 from pathlib import Path
+from subprocess import DEVNULL
 from typing import Any
 
 from kilocam.core import KilocamError, now_us
 from kilocam.core.background import cancel_tasks, wait_for_event
+from kilocam.core.errors import undo_on_error
 from kilocam.core.failures import FailureReport
 from kilocam.core.machine.process_progress import ProgressDeadline, descendants, progress_timeout
 from kilocam.core.machine.system_calls import create_memory_file
@@ -213,7 +215,7 @@ class SupervisedChild:
         env[FORMAT_VARIABLE] = os.environ.get(FORMAT_VARIABLE, "text")
         stdin = _memory_file(json.dumps(envelope).encode())
         try:
-            with child_output(spec.name) as output:
+            with undo_on_error(beats.close), child_output(spec.name) as output:
                 return ProcessGroup.start(
                     (sys.executable, "-P", "-m", "kilocam.run.supervisor.role_process", spec.name),
                     env=env | dict(spec.env),
@@ -221,9 +223,6 @@ class SupervisedChild:
                     output=output,
                     pass_fds=[fd for fd in (beats.child_end, go_fd) if fd >= 0],
                 )
-        except BaseException:
-            beats.close()
-            raise
         finally:
             beats.started()
             os.close(stdin)
@@ -267,8 +266,7 @@ class SupervisedChild:
         try:
             reason = await self._monitor(process, spec.stop_signal)
         finally:
-            probing.cancel()
-            await asyncio.wait([probing])
+            await cancel_tasks([probing])
         if self._liveness.needs_restart:
             return reason
         last = await asyncio.to_thread(_last_line, prepared.output)
@@ -291,18 +289,16 @@ class SupervisedChild:
     def _start_engine(spec: EngineChild, command: Command) -> ProcessGroup:
         wrapper = (sys.executable, "-I", "-S", exec_wrapper.__file__)
         started_by = (str(os.getpid()), str(spec.nice), command.user)
-        stdin = os.open(os.devnull, os.O_RDONLY)
         output = _open_output(command.output)
         try:
             return ProcessGroup.start(
                 (*wrapper, *started_by, *command.argv),
                 env={k: os.environ[k] for k in _PASSED_ON if k in os.environ} | dict(command.env),
-                stdin=stdin,
+                stdin=DEVNULL,
                 output=output,
                 cwd=command.cwd,
             )
         finally:
-            os.close(stdin)
             os.close(output)
 
     # Monitoring
