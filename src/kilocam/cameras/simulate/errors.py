@@ -1,6 +1,7 @@
 """Errors of the simulator.
 
-KilocamError └── SimulateError           the simulator cannot execute the request
+KilocamError
+└── SimulateError           the simulator cannot execute the request
     ├── LedgerError         a ledger file is damaged or does not match its content files
     └── ListenError         the simulator cannot listen on the port
 """

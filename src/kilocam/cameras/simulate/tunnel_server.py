@@ -33,14 +33,14 @@ class HttpConnection:
         self._tail = b""
 
     def decode(self, data: bytes) -> tuple[bytes, bytes]:
-        """See `Tunnel`. Each request has padding of its own."""
+        """The RTSP in received bytes, and no reply. Each request has padding of its own."""
         text = self._tail + _NOT_BASE64.sub(b"", data)
         end = len(text) - len(text) % 4
         self._tail = text[end:]
         return b"".join(map(base64.b64decode, _QUANTA.findall(text, 0, end))), b""
 
     def encode(self, data: bytes) -> bytes:
-        """See `Tunnel`."""
+        """The bytes to send for some RTSP."""
         return data
 
 
@@ -54,7 +54,7 @@ class WebSocketConnection:
         self._protocol = ServerProtocol(subprotocols=[Subprotocol("rtsp.onvif.org")])
 
     def decode(self, data: bytes) -> tuple[bytes, bytes]:
-        """See `Tunnel`."""
+        """The RTSP in received bytes, and the WebSocket's own reply."""
         from websockets.frames import DATA_OPCODES, Frame
         from websockets.http11 import Request
         from websockets.protocol import State
@@ -71,6 +71,6 @@ class WebSocketConnection:
         return received, b"".join(protocol.data_to_send())
 
     def encode(self, data: bytes) -> bytes:
-        """See `Tunnel`."""
+        """The bytes to send for some RTSP."""
         self._protocol.send_binary(data)
         return b"".join(self._protocol.data_to_send())

@@ -1,7 +1,7 @@
 """Errors of the bitstream parsers.
 
-BitstreamError          a header violates its specification; the message names the field └──
-BitsExhausted       the data ended inside a field; more bytes may help
+BitstreamError          a header violates its specification; the message names the field
+└── BitsExhausted       the data ended inside a field; more bytes may help
 """
 
 
