@@ -55,6 +55,8 @@ class AudioReader:
 
     def __init__(self) -> None:
         self._last_sync: tuple[tuple[int, int, int], AvSync] | None = None
+        self.skipped = 0
+        """Number of frames that were damaged or could not be decoded."""
 
     def __call__(self, footage: StoredPieces, from_us: int, to_us: int) -> Iterator[AudioSegment]:
         """Yield the audio in [from_us, to_us) in order of time.
@@ -98,6 +100,7 @@ class AudioReader:
             parts.append(chunk.pcm)
         if parts:
             yield AudioSegment(at_us, np.concatenate(parts))
+        self.skipped += decoder.skipped + reader.withheld
 
     def _sync(self, session: CameraSession, track: Track, pieces: list[Piece]) -> AvSync | None:
         """Return the offset between the audio track and the track whose times pieces have."""

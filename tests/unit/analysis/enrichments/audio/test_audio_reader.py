@@ -45,12 +45,14 @@ def _onset_us(sounds: list[AudioSegment]) -> int:
 @pytest.mark.parametrize(("codec", "rate"), CODECS)
 def test_audio_has_its_recording_time(codec: Codec, rate: int) -> None:
     footage = sounding(Scene(sound=_sound(codec, rate), seconds=8))
-    sounds = list(AudioReader()(footage, T0 + 2 * S, T0 + 5 * S))
+    source = AudioReader()
+    sounds = list(source(footage, T0 + 2 * S, T0 + 5 * S))
     (sound,) = sounds
     assert abs(sound.at_us - T0 - 2 * S) < 100
     assert abs(sound.end_us - T0 - 5 * S) < 100
     assert abs(_onset_us(sounds) - T0 - 3 * S) <= _FRAME_US
     assert abs(pitch(sound.pcm[-16_000:]) - 1000) < 5
+    assert source.skipped == 0
 
 
 @pytest.mark.parametrize(("codec", "rate"), CODECS)
