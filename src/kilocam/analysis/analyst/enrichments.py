@@ -60,8 +60,9 @@ AUDIO, STATES = "audio", "states"
 _POOL = PoolOptions(workers=1, idle_s=600.0, start_s=300.0, task_s=120.0)
 """Long timeouts, because these workers get only a tenth of a core while detection is busy."""
 _PLUGIN_POOL = replace(_POOL, start_s=120.0, task_s=60.0, max_rss_bytes=3 * 1024**3)
-_TEXT_POOL = replace(_POOL, idle_s=120.0)
-"""It is large and starts quickly, and a quiet camera needs it only every ten minutes."""
+_TEXT_POOL = replace(_POOL, idle_s=300.0)
+"""It is large, and a still scene needs it only every ten minutes. But wind needs it every few, and
+a start costs as much as five pictures."""
 _STORED_POOL = replace(_POOL, idle_s=60.0)
 _SETTLE_US, _SHORT_SETTLE_US = 8_000_000, 3_000_000
 """The first picture of an event is seldom its best, and decoding it costs more than a small
