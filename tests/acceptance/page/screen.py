@@ -58,6 +58,7 @@ GRAB = """async video => {
         setTimeout(resolve, 1000);
     });
     await next();
+    if (!video.videoWidth) return null;
     const canvas = document.createElement("canvas");
     canvas.width = video.videoWidth;
     canvas.height = video.videoHeight;
@@ -87,8 +88,12 @@ def grab(page: Page, name: str) -> ScreenPicture:
     """The picture a video shows right now."""
     handle = page.get_by_test_id(name).first.element_handle()
     assert handle is not None
-    page.wait_for_function(SHOWS, arg=handle)
-    taken: dict[str, Any] = handle.evaluate(GRAB)
+    taken: dict[str, Any] | None = None
+    while taken is None:  # a live video is empty again when it falls back from WebRTC
+        page.wait_for_function(SHOWS, arg=handle)
+        if name.startswith("past"):  # the page learns the moment a little after the picture
+            page.wait_for_function("video => video.dataset.now", arg=handle)
+        taken = handle.evaluate(GRAB)
     png = base64.b64decode(taken["png"].partition(",")[2])
     with av.open(io.BytesIO(png), "r") as container:
         picture = next(container.decode(video=0)).to_ndarray(format="rgb24")

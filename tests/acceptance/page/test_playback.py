@@ -42,18 +42,6 @@ def click_moment(page: Page, at_us: int) -> None:
     page.mouse.click(box["x"] + share * box["width"], box["y"] + box["height"] / 2)
 
 
-def show_moment(page: Page, at_us: int) -> None:
-    """Click until it is shown: the strip moves on between a look at it and the click."""
-
-    def shown() -> bool:
-        click_moment(page, at_us)
-        page.wait_for_timeout(300)  # the page's clock follows the video five times a second
-        # A pixel of the strip is 60 ms; the page says which moment it took the click for.
-        return abs(shown_us(page) - at_us) <= 200_000
-
-    eventually(page, shown)
-
-
 def test_playback_shows_the_picture_of_the_chosen_moment(page: Page, system: RunningSystem) -> None:
     def shows(wanted_us: int) -> bool:
         seen = grab(page, "past")
@@ -77,7 +65,7 @@ def test_playback_shows_the_picture_of_the_chosen_moment(page: Page, system: Run
     after_picture_us = grab(page, "past").now_us + 100_000
     for earlier_s in (8, 3):
         wanted_us = after_picture_us - earlier_s * 1_000_000
-        show_moment(page, wanted_us)
+        click_moment(page, wanted_us)
         eventually(page, partial(shows, wanted_us))
 
 
