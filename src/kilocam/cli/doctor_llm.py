@@ -76,7 +76,7 @@ async def try_model(settings: LlmSettings) -> AsyncIterator[CheckResult]:
         text = f"{VISION_MODEL} is not installed yet"
         yield CheckResult(name=_PICTURES, ok=False, text=text, remedy=remedy)
     if settings.describes or settings.checks_pictures:
-        async with LanguageModel(endpoint) as model:
+        async with LanguageModel(endpoint, limit_s=settings.seconds_per_question) as model:
             yield await try_picture_check(EndpointVisionModel(model, settings), _VISION)
     if settings.answers:
         async with LanguageModel(endpoint, limit_s=settings.seconds_per_question) as model:

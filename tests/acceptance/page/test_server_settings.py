@@ -116,7 +116,10 @@ class Home:
     [
         pytest.param(scripted_model, ["--roles", "recorder,control,api"], id="without analysis"),
         pytest.param(
-            llama_server, [], id="whole", marks=[pytest.mark.full, pytest.mark.needs("llama.cpp")]
+            llama_server,
+            [],
+            id="whole",
+            marks=[pytest.mark.full(alone=True), pytest.mark.needs("llama.cpp")],
         ),
     ],
 )

@@ -5,7 +5,16 @@ from pathlib import Path
 
 import pytest
 from testlib.large_models import link_model
-from tests.fakes.llm_server import Act, answers, calls, calls_all, model_server, refuses, says
+from tests.fakes.llm_server import (
+    Act,
+    answers,
+    calls,
+    calls_all,
+    keeps_silent,
+    model_server,
+    refuses,
+    says,
+)
 
 from kilocam.cli.check_result import CheckResult
 from kilocam.cli.doctor_llm import try_model
@@ -96,6 +105,12 @@ async def test_model_without_vision_is_reported(answer: str, text: str) -> None:
     assert not sees.ok
     assert text in sees.text
     assert "pictures" in sees.remedy
+
+
+async def test_picture_check_waits_as_long_as_the_setting_that_it_names() -> None:
+    [sees] = await tried(keeps_silent, tokens_per_question=0, seconds_per_question=5)
+    assert "no answer in 5 s" in sees.text
+    assert "llm.seconds_per_question" in sees.remedy
 
 
 async def test_local_model_is_missing_and_then_passes(tmp_path: Path) -> None:
