@@ -57,6 +57,7 @@ PROBLEM_KINDS: dict[str, tuple[str, ...]] = {
         translatable("Footage will be deleted earlier than planned."), "settings/storage"),
     "not_copied": (translatable("Footage is not copied"),
         translatable("Check the object store and the network to it."), "settings/storage"),
+    "backup_failing": (translatable("No new backup was made"), _SEE_HEALTH, "settings/backup"),
     "not_analysed": (translatable("Footage is not analysed"),
         translatable("Events and messages are missing."), "system"),
     "mostly_skipped": (translatable("Analysis skips most footage"),
