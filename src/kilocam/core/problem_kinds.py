@@ -50,6 +50,9 @@ PROBLEM_KINDS: dict[str, tuple[str, ...]] = {
     "bad_video": (translatable("Faulty video"), _CHECK_CAMERA),
     "moved": (translatable("Camera moved"),
         translatable("Turn it back, or check its masks and zones.")),
+    "turned_away": (translatable("A camera is turned away from its masks"),
+        translatable("Viewers see nothing of it. Turn it back, or confirm its masks in its live "
+                     "view.")),
     "out_of_focus": (translatable("Out of focus"), translatable("Clean its lens, or focus it.")),
     "footage_hidden": (translatable("A mount hides older footage"),
         translatable("The details tell how to get it back.")),
