@@ -13,6 +13,8 @@ _READ_LOG = translatable("The log on the server tells why.")
 _SEE_HEALTH = translatable("The details in Health tell what to do.")
 
 PROBLEM_KINDS: dict[str, tuple[str, ...]] = {
+    "data_disk_full": (translatable("The disk of the database is running full"),
+        translatable("Free space there. On a full disk, no events or settings are stored.")),
     "database_away": (translatable("The database does not answer"),
         translatable("Recording and live video go on. Check the database and its disk."),
         "settings/machines"),
@@ -54,12 +56,15 @@ PROBLEM_KINDS: dict[str, tuple[str, ...]] = {
         translatable("Viewers see nothing of it. Turn it back, or confirm its masks in its live "
                      "view.")),
     "out_of_focus": (translatable("Out of focus"), translatable("Clean its lens, or focus it.")),
+    "footage_missing": (translatable("Stored footage is missing"),
+        translatable("Bring it back, or accept the loss in the settings for storage."),
+        "settings/storage"),
     "footage_hidden": (translatable("A mount hides older footage"),
         translatable("The details tell how to get it back.")),
     "short_of_space": (translatable("Too little disk space"),
         translatable("Footage will be deleted earlier than planned."), "settings/storage"),
     "not_copied": (translatable("Footage is not copied"),
-        translatable("Check the object store and the network to it."), "settings/storage"),
+        translatable("Check the object store and the network to it."), "settings/store"),
     "backup_failing": (translatable("No new backup was made"), _SEE_HEALTH, "settings/backup"),
     "not_analysed": (translatable("Footage is not analysed"),
         translatable("Events and messages are missing."), "system"),
