@@ -9,6 +9,7 @@ from kilocam.cameras.importing.file_packets import FilePacketizer
 from kilocam.cameras.ingest.activity.frame_complexity import ComplexitySampler
 from kilocam.cameras.ingest.packet_scanner import MAX_PIECE_S, PieceScanner, activity_meter_for
 from kilocam.core import MAX_PAUSE_US, CameraKey, CameraSession, Piece, PieceFlag
+from kilocam.core.types.footage import FILE_SOURCE
 from kilocam.media.codecs import VIDEO_CLOCK, FilePicture, FileSound, open_video_file
 from kilocam.media.rtsp import packet_filter_for
 from kilocam.recording.types.late_footage import IMPORT_EPOCH
@@ -59,7 +60,7 @@ class FilePieces:
                 session=self._start_us,
                 epoch=IMPORT_EPOCH,
                 started_us=self._start_us,
-                source="file",
+                source=FILE_SOURCE,
                 sdp=packetizer.sdp,
                 tracks=packetizer.tracks,
                 rotation=reader.rotation,

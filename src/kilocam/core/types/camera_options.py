@@ -12,6 +12,7 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
 from kilocam.core.types.camera_url import split_server_url
 from kilocam.core.types.object_limits import AreaLimits, ScoreLimits
+from kilocam.core.types.rotation import Rotation
 
 Transport = Literal["auto", "tcp", "udp", "http", "websocket"]
 """How the packets of an RTSP session travel."""
@@ -99,6 +100,14 @@ class CameraOptions(BaseModel):
         ),
         CommandHelp("Least share of the picture that its box covers, such as vehicle=0.01."),
     ] = {}
+    rotation: Annotated[
+        Rotation,
+        Field(
+            description="Degrees by which new footage is turned clockwise for analysis, pictures "
+            "and playback. Masks, zones and lines turn with it."
+        ),
+        CommandHelp("Degrees by which the picture is turned clockwise."),
+    ] = 0
 
     def __hash__(self) -> int:
         """Dictionaries have no hash, but cameras are keys."""

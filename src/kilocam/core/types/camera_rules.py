@@ -24,8 +24,9 @@ from kilocam.core.types.geometry import (
     segments_touch,
     side_of_line,
 )
+from kilocam.core.types.rotation import RotatedMask
 
-Redactions = tuple[tuple[Point, ...] | str, ...]
+Redactions = tuple[RotatedMask | tuple[Point, ...] | str, ...]
 """Hidden parts of pictures: polygons, and names from `BLUR_TARGETS` for moving objects."""
 REDACT_ALL: Redactions = (((0.0, 0.0), (1.0, 0.0), (1.0, 1.0), (0.0, 1.0)),)
 """Hides the whole picture, for cameras whose masks are unknown."""

@@ -9,6 +9,8 @@ from kilocam.core.ids import CameraKey
 
 DEVICE_TAG = "device"
 """Among the tags of a file, if its maker may have written local time into the field for UTC."""
+FILE_SOURCE = "file"
+"""The `source` of a session that was imported."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -49,7 +51,13 @@ class CameraSession:
     tracks: tuple[Track, ...]
     quirks: tuple[str, ...] = ()
     rotation: int = 0
-    """Degrees by which the pictures of an imported file are turned clockwise to stand upright."""
+    """Degrees by which the pictures are turned clockwise to stand upright: the camera's option at
+    that time, or what an imported file states."""
+
+    @property
+    def camera_rotation(self) -> int | None:
+        """The rotation that the camera had; None for an imported file."""
+        return None if self.source == FILE_SOURCE else self.rotation
 
 
 class PieceFlag(IntFlag):

@@ -2,15 +2,19 @@
 -- The boxes of a tenant, of some cameras, or one box.
 select b.id, camera, name, box, states, changed, state, reason, since, seen,
   array(select state from state_example e where e.tenant = $1 and e.box = b.id) as sorted,
-  (select count(*) from state_doubt d where d.tenant = $1 and d.box = b.id) as doubts
+  (select count(*) from state_doubt d where d.tenant = $1 and d.box = b.id) as doubts,
+  coalesce((select (options->>'rotation')::int from camera c where c.tenant = $1 and c.id = b.camera), 0)
+    as rotation
 from state_box b
 where tenant = $1 and ($2::text[] is null or camera = any($2)) and ($3::text is null or id = $3)
 order by camera, lower(name);
 
 -- name: version
--- Changes whenever a box of the tenant, its examples or its words do.
-select count(*) || '/' || coalesce(sum(extract(epoch from changed)), 0) from state_box
-where tenant = $1;
+-- Changes whenever a box of the tenant, its examples or its words do, or the rotation of its camera.
+select count(*) || '/' || coalesce(sum(extract(epoch from changed)), 0) || '/'
+  || coalesce(sum(hashtext(c.id || (c.options->>'rotation'))), 0)
+from state_box b left join camera c on c.tenant = $1 and c.id = b.camera
+where b.tenant = $1;
 
 -- name: hold_boxes
 -- Makes those who add a box to the tenant wait for each other.
@@ -25,7 +29,7 @@ select true from state_box where tenant = $1 and id = $2 for update;
 update state_box set changed = clock_timestamp() where tenant = $1 and id = $2 returning true;
 
 -- name: add
--- Adds a box.
+-- Adds a box. It is stored as in the picture that arrives, before the rotation of its camera.
 insert into state_box (tenant, id, camera, name, box, states) values ($1, $2, $3, $4, $5, $6);
 
 -- name: remove

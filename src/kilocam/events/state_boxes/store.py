@@ -8,6 +8,7 @@ from kilocam.core import CameraKey
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.rotation import rotate_box
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.kinds.state_boxes import (
     BoxState,
@@ -19,6 +20,7 @@ from kilocam.events.kinds.state_boxes import (
     TaughtBox,
 )
 from kilocam.events.transactions import event_transaction, fetch_event_rows
+from kilocam.fleet.camera_rotation import load_rotation_history
 
 _SQL = load_queries("kilocam.events.state_boxes")
 
@@ -66,6 +68,8 @@ class StateBoxStore:
         async with event_transaction(self._database, key.tenant) as transaction:
             await transaction.execute(_SQL["hold_boxes"], key.tenant)
             _check_room(await load_state_boxes(transaction, key.tenant), key.camera, name)
+            rotations = await load_rotation_history(transaction, key.tenant, key.camera)
+            box = rotate_box(box, -rotations.present)
             await transaction.execute(
                 _SQL["add"], key.tenant, box_id, key.camera, name, box, [*map(asdict, states)]
             )
@@ -212,7 +216,7 @@ def _box(row: Row) -> StateBox:
         id=row["id"],
         camera=row["camera"],
         name=row["name"],
-        box=tuple(row["box"]),
+        box=rotate_box(row["box"], row["rotation"]),
         states=states,
         example_counts=tuple(row["sorted"].count(each.name) for each in states),
         doubt_count=row["doubts"],

@@ -28,9 +28,18 @@ on conflict (tenant, camera) do update set clock_offset_us = excluded.clock_offs
   clock_measured = excluded.clock_measured;
 
 -- name: turns
--- When some cameras were last turned.
-select camera, turned as turned_us from camera_health
-where tenant = $1 and camera = any($2::text[]) and turned is not null;
+-- When some cameras were last turned, by their motor or by their option `rotation`.
+select camera, max(turned) as turned_us from (
+  select camera, turned from camera_health where tenant = $1 and camera = any($2::text[])
+  union all
+  select camera, at from unnest($2::text[]) camera, lateral (
+    select at, data->'options'->'rotation' as rotation,
+      lag(data->'options'->'rotation', 1, data->'options'->'rotation') over (order by version) as before
+    from fleet_event where tenant = $1 and aggregate = 'camera/' || camera
+  ) versions
+  where rotation is distinct from before
+) turns
+where turned is not null group by camera;
 
 -- name: clock_offsets
 -- The offsets of clocks that were measured since a time.

@@ -1,4 +1,4 @@
-"""Turns the pictures of phones upright. A rotation is 0, 90, 180 or 270 degrees, clockwise."""
+"""Turns pictures upright. A rotation is 0, 90, 180 or 270 degrees, clockwise."""
 
 import numpy as np
 from av.video.frame import VideoFrame

@@ -1,10 +1,11 @@
 """Options of a view: redactions, low bit rate and dewarping."""
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Self
 
 from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.rotation import masks_for_rotation
 from kilocam.media.codecs.fisheye import DewarpedArea
 
 _NAME = re.compile(r"([a-z0-9]*)(_low)?(_h265)?(?:_([0-9.,]+))?")
@@ -56,6 +57,10 @@ class ViewOptions:
     def alters(self) -> bool:
         """Whether pictures must be transcoded for this view."""
         return bool(self.hidden or self.low or self.flat)
+
+    def for_footage(self, camera_rotation: int | None) -> Self:
+        """The view whose masks fit footage with this `CameraSession.camera_rotation`."""
+        return replace(self, hidden=masks_for_rotation(self.hidden, camera_rotation))
 
     def keeps(self, codec: str, rotation: int) -> bool:
         """Whether the viewer can get pictures of a codec as they were recorded."""

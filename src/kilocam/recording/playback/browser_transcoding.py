@@ -62,7 +62,7 @@ class BrowserTranscoder:
     ) -> None:
         self._tracks, self._video = tracks, tracks.video
         self._pool = pool
-        self._view = view
+        self._view = view.for_footage(tracks.camera_rotation)
         self._always = not view.keeps(tracks.video.codec, tracks.rotation)
         self._as_sent = use is AudioUse.EXPORTED
         self._starts = StartPoints()

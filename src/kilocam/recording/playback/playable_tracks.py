@@ -54,6 +54,7 @@ class PlayableTracks:
     left_out: tuple[str, ...]
     """Tracks that cannot be played, with reasons for the user."""
     rotation: int
+    camera_rotation: int | None
 
 
 _CONVERTED = "to convert future recordings, begin the camera's address with gst+rtsp://"
@@ -85,7 +86,11 @@ def playable_tracks(session: CameraSession) -> PlayableTracks:
                 f"recorded, but MP4 cannot hold it; {_CONVERTED}"
             )
     return PlayableTracks(
-        video=video, sound=sound, left_out=tuple(left_out), rotation=session.rotation
+        video=video,
+        sound=sound,
+        left_out=tuple(left_out),
+        rotation=session.rotation,
+        camera_rotation=session.camera_rotation,
     )
 
 

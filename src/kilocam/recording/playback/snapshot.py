@@ -86,7 +86,9 @@ def _decode(
         )
     except DecodeError:
         raise _no_picture(key, at_us) from None
-    picture = picture.seen(view, library.transcoders.find)
+    picture = picture.seen(
+        view.for_footage(wanted.session.camera_rotation), library.transcoders.find
+    )
     return Snapshot(picture=picture, taken_us=wanted.wall_us)
 
 

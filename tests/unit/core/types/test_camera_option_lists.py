@@ -55,7 +55,7 @@ def test_command_sends_only_the_given_option(name, monkeypatch):
 def test_csv_file_carries_the_option(name):
     value = other_value(name)
     cell = {False: "no", True: "yes"}.get(value, value)
-    cell = cell.upper() if get_args(FIELDS[name].annotation) else cell
+    cell = str(cell).upper() if get_args(FIELDS[name].annotation) else cell
     [row] = read_camera_csv(
         write_camera_csv([{"id": "gate", **ADDRESSES, name: cell}])
     ).rows.values()
@@ -79,10 +79,10 @@ def test_form_of_the_page_shows_and_sends_the_option(name):
     form = FORM.read_text()
     shown = re.search(rf'name="{name}"|choice\("{name}", (\w+)\)', form)
     assert shown
-    assert f'"{name}"' in "".join(re.findall(r"const (?:SWITCHES|NAMES) = \[[^]]*", form))
+    assert f'"{name}"' in "".join(re.findall(r"const (?:SWITCHES|TEXTS|NAMES) = \[[^]]*", form))
     if choices := get_args(FIELDS[name].annotation):
         [offered] = re.findall(rf"const {shown[1]}\b.*?\n\];", form, re.DOTALL)
-        assert set(re.findall(r'\["(\w+)",', offered)) == set(choices)
+        assert set(re.findall(r'\["(\w+)",', offered)) == set(map(str, choices))
 
 
 def test_command_starts_without_slow_imports():

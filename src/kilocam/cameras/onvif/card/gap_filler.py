@@ -69,6 +69,7 @@ class GapFiller:
         device: gives its connected device; waits while there is none.
         ledger: is changed in place.
         pins: the certificates that its tenant trusts.
+        rotation: the option of the camera, which the fetched footage gets.
     """
 
     shared: SharedFilling
@@ -77,6 +78,7 @@ class GapFiller:
     device: Callable[[], Awaitable[OnvifDevice]]
     ledger: CardLedger
     pins: CertificatePins | None = None
+    rotation: int = 0
 
     async def find_gaps(self, keep_us: int) -> None:
         """Note the new gaps within the camera's retention."""
@@ -162,7 +164,12 @@ class GapFiller:
         ]
         options = replace(self.shared.options, pins=self.pins)
         transfer = CardTransfer(
-            log=self.shared.log, key=self.key, gap=gap, keep_us=keep_us, options=options
+            log=self.shared.log,
+            key=self.key,
+            gap=gap,
+            keep_us=keep_us,
+            rotation=self.rotation,
+            options=options,
         )
         plan = await transfer.plan(addresses, offset_us)
         self.ledger.recording = recordings[addresses.index(plan.address)].token

@@ -57,6 +57,7 @@ class CardTransfer:
     key: CameraKey
     gap: Span
     keep_us: int
+    rotation: int = 0
     options: ReplayOptions = field(default_factory=ReplayOptions)
 
     async def plan(
@@ -147,6 +148,7 @@ class CardTransfer:
                 source=camera.source,
                 sdp=camera.sdp,
                 tracks=camera.tracks,
+                rotation=self.rotation,
             )
             builder = LatePieceBuilder(session, start, end)
             batch: list[Piece] = []

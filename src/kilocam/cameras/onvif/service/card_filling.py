@@ -88,6 +88,7 @@ class CardFilling:
             device=camera.device,
             ledger=ledger,
             pins=CertificatePins(self._storage.data.certificate_pins, key.tenant),
+            rotation=camera.assigned.options.rotation,
         )
         self.ledgers[key] = ledger
         try:

@@ -63,11 +63,19 @@ const CAMERA_EVENTS: Option[] = [
   ["replace", t("Use them instead of Kilocam's detections")],
   ["off", t("Ignore them")],
 ];
+const ROTATION: Option[] = [
+  ["0", t("Not at all")],
+  ["90", t("90° clockwise")],
+  ["180", "180°"],
+  ["270", t("90° anticlockwise")],
+];
 const SWITCHES = ["fill_gaps", "health", "ocr", "speech"] as const;
-const NAMES = ["detect_url", "record", "transport", "onvif_url", "camera_events", ...SWITCHES] as const;
+const TEXTS = ["detect_url", "record", "transport", "onvif_url", "camera_events"] as const;
+const NAMES = [...TEXTS, "rotation", ...SWITCHES] as const;
 type Options = Pick<Operations["add_camera"][0], (typeof NAMES)[number]>;
 
 export const NEW_OPTIONS = {
+  rotation: "0",
   record: "main",
   transport: "auto",
   camera_events: "add",
@@ -79,8 +87,11 @@ export const optionTexts = (camera: CameraOut): Record<string, string> =>
 
 /** The options that the form has. */
 export function optionsOf(values: Values): Options {
-  const valueOf = (name: string) =>
-    SWITCHES.some((each) => each === name) ? values.text(name) === "true" : values.text(name).trim();
+  const valueOf = (name: string) => {
+    const text = values.text(name).trim();
+    if (name === "rotation") return text && Number(text);
+    return SWITCHES.some((each) => each === name) ? text === "true" : text;
+  };
   return Object.fromEntries(NAMES.filter((name) => values.has(name)).map((name) => [name, valueOf(name)]));
 }
 
@@ -97,6 +108,11 @@ export function OptionFields({ initial, single }: OptionProps) {
   return (
     <details>
       <summary>{t("Streams and functions")}</summary>
+      <Field
+        label={t("Turn the picture")}
+        hint={t("People are found only in an upright picture. Masks, zones and lines turn with it.")}
+        {...choice("rotation", ROTATION)}
+      />
       {single && (
         <Field
           name="detect_url"
