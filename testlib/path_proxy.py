@@ -48,6 +48,7 @@ server {{
         {upgrade}
         proxy_set_header X-Remote-User-Id 0f3a5c7e9b1d4f6a8c0e2a4c6e8b0d2f;
         proxy_set_header X-Remote-User-Name ann;
+        proxy_set_header X-Remote-User-Groups system-admin;
         proxy_set_header X-Remote-User-Display-Name "Ann Müller";
     }}
 }}

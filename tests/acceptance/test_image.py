@@ -251,6 +251,7 @@ def test_add_on_gives_home_assistant_live_pictures_and_survives_its_restore(came
 def ingress(kilocam):
     """A client that calls as the Supervisor does."""
     headers = {"X-Ingress-Path": "/api/hassio_ingress/abc", "X-Remote-User-Id": "0123456789abcdef"}
+    headers["X-Remote-User-Groups"] = "system-admin"
     transport = httpx.HTTPTransport(local_address="127.0.0.2")
     return httpx.Client(base_url=kilocam.url, headers=headers, transport=transport, timeout=60)
 

@@ -27,6 +27,7 @@ from kilocam.fleet.access import Caller, Problem, unauthenticated_problem
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.accounts.sessions import LoginSession, SessionManager
+from kilocam.fleet.tokens import has_token_prefix
 
 SESSION_COOKIE = "kilocam_session"
 FORWARDED_PRINCIPAL = "kilocam.forwarded"
@@ -117,7 +118,7 @@ class CallerAuthenticator:
         if INGRESS_USER not in request.scope or self._users is None:
             return None
         refuse_cross_site(request)  # Home Assistant knows its user by a cookie
-        return await self._users.admit_from_ingress(*request.scope[INGRESS_USER])
+        return await self._users.admit_from_ingress(request.scope[INGRESS_USER])
 
     async def _find_token(self, bearer: str) -> Token:
         """The database may have missed a revocation while it was away."""
@@ -213,8 +214,13 @@ def set_private_cookie(
 
 
 def _bearer(request: HTTPConnection) -> str:
-    kind, _, bearer = request.headers.get("authorization", "").partition(" ")
-    return bearer.strip() if kind.lower() == "bearer" else ""
+    """The token of a request. That of a proxy with single sign-on yields to the user's session."""
+    values = (each.partition(" ") for each in request.headers.getlist("authorization"))
+    bearers = [bearer.strip() for kind, _, bearer in values if kind.lower() == "bearer"]
+    if own := next(filter(has_token_prefix, bearers), ""):
+        return own
+    is_signed_in = SESSION_COOKIE in request.cookies or INGRESS_USER in request.scope
+    return bearers[0] if bearers and not is_signed_in else ""
 
 
 def client_address(request: HTTPConnection) -> str:

@@ -12,12 +12,15 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from uvicorn.middleware.proxy_headers import ProxyHeadersMiddleware
 
 from kilocam.core.settings.http import HttpSettings
+from kilocam.fleet.accounts import IngressVisitor
 
 BASE_PATH = "app_root_path"
 """A key of the ASGI scope. `Request.base_url` reads it; routing reads only `root_path`."""
 INGRESS_USER = "kilocam.ingress_user"
-"""A key of the scope with id and name, which only requests from `http.ingress_proxy` have."""
+"""A key of the scope with an `IngressVisitor`, which only requests from `http.ingress_proxy` have."""
 INGRESS_PATH = re.compile(r"/api/hassio_ingress/[\w-]{1,128}", re.ASCII)
+_HOME_ADMINISTRATORS = "system-admin"
+"""The group of Home Assistant's administrators and of its owner."""
 _PLACES_OF_BASE_PATH = {
     b"location": re.compile(rb"^(?=/(?!/))"),
     b"service-worker-allowed": re.compile(rb"^"),
@@ -68,11 +71,17 @@ class ProxyMiddleware:
 
 
 def _read_ingress_user(scope: Scope, headers: MutableHeaders) -> None:
-    # A second id is the browser's: the Supervisor removes it only in its own spelling.
+    # A second header of a name is the browser's: the Supervisor removes it only in its own spelling.
     id_ = ",".join(headers.getlist("x-remote-user-id"))
     if re.fullmatch(r"[\w-]{1,100}", id_, re.ASCII):
         name = headers.get("x-remote-user-display-name") or headers.get("x-remote-user-name", "")
-        scope[INGRESS_USER] = id_, name.encode("latin-1").decode(errors="replace")
+        lists = headers.getlist("x-remote-user-groups")
+        groups = lists[0].split(",") if len(lists) == 1 else []
+        scope[INGRESS_USER] = IngressVisitor(
+            id_,
+            name.encode("latin-1").decode(errors="replace"),
+            administers_home=_HOME_ADMINISTRATORS in map(str.strip, groups),
+        )
     # The Supervisor adds the address of Home Assistant, which has added that of the browser.
     headers["x-forwarded-for"] = headers.get("x-forwarded-for", "").rsplit(",", 1)[0]
 

@@ -96,6 +96,12 @@ class DocumentStore:
         async with tenant_transaction(self._database, tenant) as transaction:
             await remove_document(transaction, tenant, kind, id_)
 
+    async def exchange(self, tenant: str, old: Document, new: Document) -> None:
+        """Remove a document and store another one, in one transaction."""
+        async with tenant_transaction(self._database, tenant) as transaction:
+            await remove_document(transaction, tenant, type(old), old.id)
+            await put_document(transaction, tenant, new)
+
     async def remove_owned(self, tenant: str, owner: str) -> None:
         """Remove the documents whose field `owner` is this subject, unless they are `shared`."""
         async with tenant_transaction(self._database, tenant) as transaction:

@@ -303,3 +303,14 @@ select id, data->'classes' as classes from document where kind = $1 and data->'c
 -- name: without_address
 -- The cameras that only have imported footage.
 select id from camera where tenant = $1 and url = '';
+
+-- name: tokens_made_by
+-- The tokens that a subject has made, and those that were made with them; revoked ones too.
+with recursive made(subject) as (
+  select $2::text
+  union
+  select e.aggregate from fleet_event e join made on e.actor = made.subject
+  where e.tenant = $1 and e.kind = 'token_created'
+)
+select tenant, id, role, name, created as created_us, expires as expires_us, revoked as revoked_us
+from token where tenant = $1 and 'token/' || id in (select subject from made) order by created;

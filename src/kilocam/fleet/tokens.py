@@ -138,6 +138,11 @@ class TokenStore:
         )
         return make_page([_token(row) for row in rows], limit, lambda token: token.id)
 
+    async def list_made_by(self, tenant: str, subject: str) -> Sequence[Token]:
+        """The tokens that a user has made, also by means of other tokens; revoked ones too."""
+        rows = await fetch_tenant_rows(self._database, _SQL["tokens_made_by"], tenant, subject)
+        return [_token(row) for row in rows]
+
     async def revoke(self, tenant: str, token: str, *, actor: str) -> None:
         """Revoke a token: in this process at once, in others within 30 s.
 
@@ -246,6 +251,11 @@ def _token(row: Row) -> Token:
 def token_text(tenant: str, token: str, secret: str) -> str:
     """A token as clients send it."""
     return f"{_PREFIX}.{tenant}.{token}.{secret}"
+
+
+def has_token_prefix(text: str) -> bool:
+    """Whether a text is meant as a token of Kilocam, valid or not."""
+    return text.startswith(f"{_PREFIX}.")
 
 
 def hash_secret(secret: str) -> str:

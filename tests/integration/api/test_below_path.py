@@ -14,6 +14,7 @@ from kilocam.api.proxies import INGRESS_USER, ProxyMiddleware
 from kilocam.core.settings.http import HttpSettings
 from kilocam.fleet import Forbidden, Principal, Role
 from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.fleet.accounts import IngressVisitor
 
 pytestmark = pytest.mark.asyncio
 SUPERVISOR, BALANCER, STRANGER = "192.0.2.2", "192.0.2.3", "192.0.2.4"
@@ -29,8 +30,9 @@ def client(api, peer=STRANGER, settings=SETTINGS, **options):
     return httpx.AsyncClient(transport=transport, base_url="http://home.test", **options)
 
 
-def visitor(api, id_, name="", peer=SUPERVISOR, settings=SETTINGS):
+def visitor(api, id_, name="", peer=SUPERVISOR, settings=SETTINGS, groups="system-admin"):
     headers = {
+        "X-Remote-User-Groups": groups,
         "X-Ingress-Path": INGRESS_PATH,
         "X-Remote-User-Id": id_,
         "X-Remote-User-Display-Name": name.encode(),
@@ -95,17 +97,19 @@ async def test_only_the_ingress_proxy_signs_users_in(api):
     assert not api.stores.users.users("default")
 
 
-async def test_first_visitor_administers_and_later_ones_watch(api):
+async def test_first_visitor_administers_and_later_ones_wait_for_a_role(api):
     ann, tom = visitor(api, "a1", "Ann Müller"), visitor(api, "t1")
     answers = await asyncio.gather(*(ann.get("/v1/session") for _ in range(3)))
     for who in map(ok, answers):
         assert (who["name"], who["role"]) == ("Ann Müller", "admin")
         assert who["manages_installation"]
     assert not ann.cookies
-    who = ok(await tom.get("/v1/session"))
-    assert (who["name"], who["role"]) == ("t1", "viewer")
+    waiting = await tom.get("/v1/cameras")
+    assert (waiting.status_code, "no cameras yet" in waiting.text) == (403, True)
+    _, who = ok(await ann.get("/v1/users"))["items"]
+    assert (who["name"], who["role"]) == ("t1", None)
 
-    path = f"/v1/users/{who['user']}"
+    path = f"/v1/users/{who['id']}"
     assert (await ann.post(f"{path}/invitation")).status_code == 422
     foreign = await ann.patch(path, json={"role": "admin"}, headers={"Origin": "http://other.test"})
     assert foreign.status_code == 403
@@ -116,7 +120,7 @@ async def test_first_visitor_administers_and_later_ones_watch(api):
     users = api.stores.users
     identity = CallerAuthenticator(api.stores.fleet.tokens, api.stores.sessions, RateLimit(), users)
     scope = {"type": "http", "method": "GET", "headers": [], "query_string": b""}
-    watching = Request(scope | {INGRESS_USER: ("t1", "")})
+    watching = Request(scope | {INGRESS_USER: IngressVisitor("t1", "")})
     await identity.caller(watching)
     await identity.check_session(watching)
     ok(await ann.patch(path, json={"enabled": False}))
@@ -128,9 +132,47 @@ async def test_first_visitor_administers_and_later_ones_watch(api):
 
 async def test_one_of_several_first_visitors_administers(api):
     answers = await asyncio.gather(*(visitor(api, id_).get("/v1/session") for id_ in "abcd"))
-    assert sorted(ok(each)["role"] for each in answers) == ["admin", *["viewer"] * 3]
+    assert sorted(each.status_code for each in answers) == [200, 403, 403, 403]
 
 
-async def test_visitor_watches_where_an_administrator_exists(api):
+async def test_only_an_administrator_of_home_assistant_becomes_the_first_one(api):
+    for groups in ("system-users", "", "no-system-admin"):
+        refused = await visitor(api, "kid", groups=groups).get("/v1/session")
+        assert (refused.status_code, "not set up" in refused.text) == (403, True)
+    twice = [("X-Remote-User-Groups", each) for each in ("system-admin", "system-users")]
+    kid = client(api, SUPERVISOR, headers=[("X-Remote-User-Id", "kid"), *twice])
+    assert (await kid.get("/v1/session")).status_code == 403
+    promoted = visitor(api, "kid", groups="system-users, system-admin")
+    assert ok(await promoted.get("/v1/session"))["manages_installation"]
+
+
+async def test_removed_visitor_stays_out_until_let_in_again(api):
+    ann, tom = visitor(api, "a1", "Ann"), visitor(api, "t1", "Tom")
+    ok(await ann.get("/v1/session"))
+    await tom.get("/v1/session")
+    old = ok(await ann.get("/v1/users"))["items"][1]["id"]
+    ok(await ann.patch(f"/v1/users/{old}", json={"role": "viewer"}))
+    ok(await ann.delete(f"/v1/users/{old}"))
+    assert "was removed" in (await tom.get("/v1/cameras")).text
+    assert len(ok(await ann.get("/v1/users"))["items"]) == 1
+    assert [e["name"] for e in ok(await ann.get("/v1/removed-users"))["items"]] == ["Tom"]
+
+    ok(await ann.delete(f"/v1/removed-users/{old}"))
+    assert ok(await ann.get("/v1/removed-users"))["items"] == []
+    assert "no cameras yet" in (await tom.get("/v1/cameras")).text
+    assert ok(await ann.get("/v1/users"))["items"][1]["id"] != old
+
+
+async def test_bearer_token_of_a_proxy_yields_to_the_session(api):
+    foreign = {"Authorization": "Bearer e30.e30.c2lnbmVk"}
+    browser = api.admin()
+    assert ok(await browser.get("/v1/session", headers=foreign))["subject"] == ADMIN.subject
+    ok(await visitor(api, "a1").get("/v1/session", headers=foreign))
+    assert (await api.client().get("/v1/session", headers=foreign)).status_code == 401
+    wrong = {"Authorization": "Bearer kct.default.a.b"}
+    assert (await browser.get("/v1/session", headers=wrong)).status_code == 401
+
+
+async def test_visitor_waits_where_an_administrator_exists(api):
     await api.invite("Maria", "other", role="admin")
-    assert ok(await visitor(api, "a1").get("/v1/session"))["role"] == "viewer"
+    assert (await visitor(api, "a1").get("/v1/session")).status_code == 403

@@ -49,6 +49,7 @@ TABLE = [
     (PEOPLE, None, "get_https get_certificate"),
     ({"admin"}, None, """create_token list_tokens revoke_token create_link list_streams
         list_letters list_users invite_user renew_invitation change_user remove_user
+        list_user_tokens list_removed_users readmit_user
         set_timezone set_privacy list_audit_entries"""),
     (OPERATORS, None, """add_camera list_brands probe_camera get_storage export_cameras set_mode
         create_alert

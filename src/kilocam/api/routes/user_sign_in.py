@@ -124,7 +124,8 @@ class UserSignInRoutes(RouteSet):
         self, body: PasswordSignIn, request: Request, response: Response
     ) -> SignedIn:
         """Sign in with name and password."""
-        tenant, id_ = body.tenant.lower(), user_id(body.name)
+        tenant = body.tenant.lower()
+        id_ = self.users.present_id(tenant, user_id(body.name))
         try:
             async with self.guesses.attempt(f"{tenant}/{id_}", client_address(request)):
                 principal = await self.credentials.sign_in(

@@ -22,7 +22,7 @@ from kilocam.fleet.accounts.passwords import (
     verify_password,
 )
 from kilocam.fleet.accounts.sessions import SessionManager
-from kilocam.fleet.accounts.user import User, user_id
+from kilocam.fleet.accounts.user import EXTERNAL_KINDS, User, user_id
 
 INVITATION_US = 7 * DAY_US
 
@@ -43,18 +43,19 @@ class Credentials:
         self._clock = clock or SystemClock()
 
     async def invite(
-        self, tenant: str, id_: str, *, is_first_administrator: bool = False
+        self, tenant: str, id_: str, *, actor: str, is_first_administrator: bool = False
     ) -> tuple[User, str]:
         """A new invitation for a user. Accepting it replaces all of the user's secrets."""
         secret = secrets.token_urlsafe(24)
 
         def edit(user: User) -> User:
-            if user.kind in ("oidc", "ingress"):
+            if user.kind in EXTERNAL_KINDS:
                 raise InvalidField("id", "this user signs in at the provider: change it there")
             until_us = self._clock.wall_us() + INVITATION_US
             return user.replace(
                 invitation_hash=hash_secret(secret),
                 invited_until_us=until_us,
+                invited_by=actor,
                 is_first_administrator=is_first_administrator,
             )
 
@@ -100,7 +101,7 @@ class Credentials:
             Unauthenticated: name or password is wrong.
             InvalidField: the code is missing or wrong.
         """
-        user = self._directory.users(tenant).get(user_id(name))
+        user = self._directory.users(tenant).get(self._directory.present_id(tenant, user_id(name)))
         stored = user.password_hash if user else ""
         if not await asyncio.to_thread(verify_password, password, stored) or user is None:
             raise Unauthenticated(

@@ -9,11 +9,13 @@ import logging
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
+from dataclasses import dataclass
 from datetime import UTC, tzinfo
 from pathlib import Path
 
 from pydantic import BaseModel, TypeAdapter
 
+from kilocam.core import now_us
 from kilocam.core.background import wait_for_event
 from kilocam.core.errors import skip_partial_outage
 from kilocam.core.failures import task_failure
@@ -31,7 +33,15 @@ from kilocam.fleet import (
     Principal,
     Unauthenticated,
 )
-from kilocam.fleet.accounts.user import User, external_user_id, printable_name
+from kilocam.fleet.accounts.user import (
+    EXTERNAL_KINDS,
+    REFUSED_US,
+    RemovedUser,
+    User,
+    external_user_id,
+    list_successive_ids,
+    printable_name,
+)
 from kilocam.fleet.tenant_choices import ChosenTimeZone
 
 _REFRESH_S = 30
@@ -39,8 +49,18 @@ _RECHECK_S = 1.0
 _log = logging.getLogger(__name__)
 
 
+@dataclass(frozen=True, slots=True)
+class IngressVisitor:
+    """A user of Home Assistant, as its ingress describes the user."""
+
+    id: str
+    name: str
+    administers_home: bool = False
+
+
 class _TenantCopy(BaseModel):
     users: dict[str, User] = {}
+    removed: dict[str, RemovedUser] = {}
     cameras: dict[str, CameraDetails] = {}
     time_zone: ChosenTimeZone = ChosenTimeZone()
 
@@ -93,6 +113,32 @@ class UserDirectory:
         """The users of a tenant by id."""
         return self._tenants.get(tenant, _EMPTY).users
 
+    def kept_out(self, tenant: str) -> list[RemovedUser]:
+        """The removed users whom another server would sign in again."""
+        removed = self._tenants.get(tenant, _EMPTY).removed
+        return [each for each in removed.values() if each.is_kept_out]
+
+    def present_id(self, tenant: str, first_id: str) -> str:
+        """The id that the user of a name has, or gets: those of removed users are left out."""
+        return list_successive_ids(first_id, self._tenants.get(tenant, _EMPTY).removed)[-1]
+
+    async def external_id(self, tenant: str, first_id: str) -> str:
+        """Like `present_id` for a user of another server; only a stranger needs the database.
+
+        Raises:
+            Forbidden: the user was removed, and has not been let in again.
+        """
+        if (id_ := self.present_id(tenant, first_id)) in self.users(tenant):
+            return id_
+        await self.reload(tenant)
+        removed = self._tenants.get(tenant, _EMPTY).removed
+        *earlier, id_ = list_successive_ids(first_id, removed)
+        if earlier and removed[earlier[-1]].is_kept_out and id_ not in self.users(tenant):
+            raise Forbidden(
+                "this user was removed: ask an administrator of Kilocam to let you in again"
+            )
+        return id_
+
     def cameras(self, tenant: str) -> Mapping[str, CameraDetails]:
         """Names and groups of the cameras that have any."""
         return self._tenants.get(tenant, _EMPTY).cameras
@@ -107,14 +153,20 @@ class UserDirectory:
         return self._tenants.get(tenant, _EMPTY).time_zone.zone_or(self.default_zone)
 
     def principal(self, tenant: str, user_id: str) -> Principal | None:
-        """The present permissions of a user; None if the user is removed or disabled."""
+        """The present permissions of a user, for messages, links and operations.
+
+        None if the user is removed, disabled, without a role, or not confirmed by the provider.
+        """
         user = self.users(tenant).get(user_id)
-        if user is None or not user.enabled:
+        if user is None or not (user.enabled and user.has_role and user.is_confirmed(now_us())):
             return None
+        return self._permissions(tenant, user)
+
+    def _permissions(self, tenant: str, user: User) -> Principal:
         known = self._principals[tenant]
-        if user_id not in known:
-            known[user_id] = user.principal(tenant, self.cameras(tenant).values())
-        return known[user_id]
+        if user.id not in known:
+            known[user.id] = user.principal(tenant, self.cameras(tenant).values())
+        return known[user.id]
 
     async def load_principal(self, tenant: str, user_id: str) -> Principal | None:
         """Like `principal`, also for a user whom this process has not read yet."""
@@ -124,43 +176,55 @@ class UserDirectory:
 
     def admit(self, tenant: str, user_id: str, stamp: str) -> Principal:
         """The permissions for a session with this stamp; raises `Unauthenticated`."""
-        principal = self.principal(tenant, user_id)
-        if principal is None:
+        user = self.users(tenant).get(user_id)
+        if user is None or not user.enabled:
             raise Unauthenticated("this user is disabled or removed: ask an administrator")
-        if principal.stamp != stamp:
+        if user.stamp != stamp or user.confirmed_until_us == REFUSED_US:
             raise Unauthenticated("this session was ended: sign in again")
-        return principal
+        return self._permissions(tenant, user)
 
-    async def admit_from_ingress(self, outside_id: str, name: str) -> Principal:
+    async def admit_from_ingress(self, visitor: IngressVisitor) -> Principal:
         """The permissions of a user of Home Assistant; only the first visit needs the database.
 
+        A new user gets no role, except for the first administrator.
+
         Raises:
-            Forbidden: the user is disabled.
+            Forbidden: the user is removed or disabled, or has no role yet.
         """
-        id_ = external_user_id("ingress", outside_id)
+        id_ = await self.external_id(DEFAULT_TENANT, external_user_id("ingress", visitor.id))
         if id_ not in self.users(DEFAULT_TENANT):
-            is_first = await self._claim_installation(id_)
-            user = User(
-                id=id_,
-                kind="ingress",
-                name=printable_name(name) or outside_id,
-                role="admin" if is_first else "viewer",
-                is_first_administrator=is_first,
-            )
+            user = User(id=id_, kind="ingress", name=printable_name(visitor.name) or visitor.id)
             with suppress(FleetConflict):  # another request of the same page has added it
                 await self.add(DEFAULT_TENANT, user, actor="ingress")
             await self.reload(DEFAULT_TENANT)
-        if (principal := self.principal(DEFAULT_TENANT, id_)) is None:
+        user = self.users(DEFAULT_TENANT)[id_]
+        if not user.enabled:
             raise Forbidden("this user is disabled: ask an administrator of Kilocam")
-        return principal
+        if not user.has_role and visitor.administers_home and await self._claim_installation(id_):
+            await self.change(
+                DEFAULT_TENANT, id_, lambda e: e.replace(role="admin", is_first_administrator=True)
+            )
+        if (principal := self.principal(DEFAULT_TENANT, id_)) is not None:
+            return principal
+        if not self._has_administrator():
+            raise Forbidden("Kilocam is not set up yet: ask an administrator of Home Assistant")
+        raise Forbidden(
+            "you have no cameras yet: ask an administrator of Kilocam to choose them in "
+            "Settings → Users"
+        )
+
+    def _has_administrator(self) -> bool:
+        """A disabled administrator counts."""
+        return any(
+            e.role == "admin" for copy in self._tenants.values() for e in copy.users.values()
+        )
 
     async def _claim_installation(self, user_id: str) -> bool:
-        # An ingress does not tell who administers Home Assistant. A disabled administrator counts,
-        # and the database decides between users who come at once.
-        await self.reload_all()
-        if any(e.role == "admin" for copy in self._tenants.values() for e in copy.users.values()):
+        """Whether a user is the first administrator; the database decides between several."""
+        if not self._has_administrator():
+            await self.reload_all()
+        if self._has_administrator():
             return False
-        await self._fleet.ensure_tenant(DEFAULT_TENANT, actor="ingress")
         claim = _InstallationClaim(id="first", user=user_id)
         return await self._documents.change_or(DEFAULT_TENANT, claim, lambda old: old) == claim
 
@@ -187,10 +251,24 @@ class UserDirectory:
     async def remove(self, tenant: str, user_id: str) -> User:
         """Remove a user and everything that the user owns; raises `FleetNotFound`."""
         user = await self._documents.get(tenant, User, user_id)
+        removed = RemovedUser(id=user_id, kind=user.kind, removed_us=now_us())
+        if user.kind in EXTERNAL_KINDS:
+            removed = removed.replace(name=user.name, is_kept_out=True)
         await self._documents.remove_owned(tenant, f"user/{user_id}")
-        await self._documents.remove(tenant, User, user_id)
+        await self._documents.exchange(tenant, user, removed)
         await self.refresh(tenant)
         return user
+
+    async def readmit(self, tenant: str, user_id: str) -> RemovedUser:
+        """Let a removed user of another server come again, as a new user.
+
+        Raises:
+            FleetNotFound: no user with this id was removed.
+        """
+        removed = await self._documents.get(tenant, RemovedUser, user_id)
+        await self._documents.put(tenant, removed.replace(name="", is_kept_out=False))
+        await self.refresh(tenant)
+        return removed
 
     async def run(self) -> None:
         """Follow the changes of other processes, until cancelled."""
@@ -238,6 +316,7 @@ class UserDirectory:
             copy = _TenantCopy()
             with suppress(FleetNotFound):
                 copy.users = {e.id: e for e in await self._documents.list(tenant, User)}
+                copy.removed = {e.id: e for e in await self._documents.list(tenant, RemovedUser)}
                 copy.cameras = {e.id: e for e in await self._documents.list(tenant, CameraDetails)}
                 copy.time_zone = await self._documents.get_or(tenant, ChosenTimeZone())
             if copy != self._tenants.get(tenant, _EMPTY) or not self._is_saved:

@@ -136,7 +136,8 @@ class OidcClient:
         They stay if the provider says that it left groups out.
         """
         tenant, values = self._settings.tenant, self._user_values(claims, groups or [])
-        id_ = external_user_id("oidc", claims["iss"], claims["sub"])
+        first_id = external_user_id("oidc", claims["iss"], claims["sub"])
+        id_ = await self._directory.external_id(tenant, first_id)
         is_known = groups is not None or not has_too_many_groups(
             claims, self._settings.groups_claim
         )

@@ -2,7 +2,8 @@
 
 import json
 import unicodedata
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
+from itertools import chain, count
 from typing import Annotated, Literal
 
 from blake3 import blake3
@@ -11,6 +12,11 @@ from pydantic import BaseModel, ConfigDict, Field
 from kilocam.fleet import CameraDetails, DisplayName, Document, Principal, Role, Tags, random_id
 
 UserRole = Literal["admin", "operator", "viewer"]
+UserKind = Literal["person", "screen", "oidc", "ingress"]
+EXTERNAL_KINDS = ("oidc", "ingress")
+"""Another server signs these users in, so they come without an invitation."""
+REFUSED_US = 0
+"""For `User.confirmed_until_us`: the provider has refused the user."""
 
 
 class Grant(BaseModel):
@@ -43,7 +49,7 @@ class User(Document):
     KIND = "user"
 
     name: str
-    kind: Literal["person", "screen", "oidc", "ingress"] = "person"
+    kind: UserKind = "person"
     role: UserRole | None = None
     """For all cameras; None: only `grants`."""
     grants: tuple[Grant, ...] = ()
@@ -58,8 +64,21 @@ class User(Document):
     """Stands for the user in authenticators; empty until the user begins to add a passkey."""
     invitation_hash: str = Field(default="", repr=False)
     invited_until_us: int = 0
+    invited_by: str = ""
+    """The subject who has made the last invitation."""
+    confirmed_until_us: int | None = None
+    """For a user of the OpenID provider: when its last word on the user stops counting."""
     is_first_administrator: bool = False
     """Invited by the installation's administrator, or the first of an ingress; only one user is."""
+
+    @property
+    def has_role(self) -> bool:
+        """Whether the user has a role for all cameras, or for some."""
+        return bool(self.role or self.grants)
+
+    def is_confirmed(self, now_us: int) -> bool:
+        """False for a user whom the OpenID provider has refused, or has not confirmed for long."""
+        return self.confirmed_until_us is None or now_us < self.confirmed_until_us
 
     def principal(self, tenant: str, details: Iterable[CameraDetails]) -> Principal:
         """The user's permissions with these camera groups."""
@@ -80,14 +99,38 @@ class User(Document):
         )
 
 
+class RemovedUser(Document):
+    """The id of a removed user. Nobody gets it again, so nobody inherits what refers to it."""
+
+    KIND = "removed user"
+    MAX_COUNT = 100_000
+
+    name: str = ""
+    """Only while the user is kept out."""
+    kind: UserKind = "person"
+    removed_us: int = 0
+    is_kept_out: bool = False
+    """For the external kinds, until an administrator lets the user in again."""
+
+
+def list_successive_ids(first_id: str, removed: Container[str]) -> list[str]:
+    """The ids of the removed users of one name, oldest first, and last that of the next user."""
+    ids = []
+    for id_ in chain([first_id], (f"{first_id}-{number}" for number in count(2))):
+        ids.append(id_)
+        if id_ not in removed:
+            break
+    return ids
+
+
 def user_id(name: str) -> str:
-    """The id of the user who signs in with `name`; capitals and extra spaces do not matter."""
+    """The id of the first user who signs in with `name`; capitals and extra spaces do not count."""
     plain = " ".join(unicodedata.normalize("NFKC", name).casefold().split())
     return blake3(plain.encode()).hexdigest(12)
 
 
 def external_user_id(kind: str, *names: str) -> str:
-    """The id of a user whom another server signs in, and knows by these names."""
+    """The first id of a user whom another server signs in, and knows by these names."""
     return f"{kind}-{blake3(json.dumps(names).encode()).hexdigest(12)}"
 
 

@@ -20,6 +20,7 @@ SENTENCES = {
     "renew_invitation": translatable("{who} made a new invitation for {name}."),
     "change_user": translatable("{who} changed the permissions of {name}."),
     "remove_user": translatable("{who} removed the account of {name}."),
+    "readmit_user": translatable("{who} let {name} in again."),
     "create_token": translatable("{who} created a token."),
     "revoke_token": translatable("{who} ended the token “{name}”."),
     "export_audit_entries": translatable("{who} exported the audit log."),

@@ -80,7 +80,7 @@ class TokenEndpoints(EndpointSet):
         created = await self._tokens.create(
             caller.tenant, Role(given.role), actor=caller.actor, name=given.name, expires_us=expires
         )
-        return NewTokenOut(**_token_out(created.token).model_dump(), token=created.secret)
+        return NewTokenOut(**token_out(created.token).model_dump(), token=created.secret)
 
     @endpoint(
         name="list_tokens",
@@ -93,7 +93,7 @@ class TokenEndpoints(EndpointSet):
     async def list(self, caller: Caller, given: ListTokens) -> TokenList:
         """A page of the tenant's tokens."""
         page = await self._tokens.list(caller.tenant, cursor=given.cursor, limit=given.limit)
-        return TokenList(items=[_token_out(t) for t in page.items], next_cursor=page.next_cursor)
+        return TokenList(items=[token_out(t) for t in page.items], next_cursor=page.next_cursor)
 
     @endpoint(
         name="revoke_token",
@@ -113,7 +113,8 @@ class TokenEndpoints(EndpointSet):
             raise
 
 
-def _token_out(token: Token) -> TokenOut:
+def token_out(token: Token) -> TokenOut:
+    """A token in the form of the API."""
     return TokenOut(
         id=token.id,
         tenant=token.tenant,

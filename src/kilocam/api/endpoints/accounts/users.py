@@ -6,13 +6,24 @@ from typing import Annotated, Literal
 from pydantic import Field
 
 from kilocam.alerts.notifications import Inbox
+from kilocam.alerts.notifications.stored_rules import StoredRules
 from kilocam.api.catalogue import EndpointSet, endpoint
-from kilocam.core import format_time
+from kilocam.api.endpoints.accounts.tokens import TokenOut, token_out
+from kilocam.core import format_time, now_us
 from kilocam.core.types.api_model import ApiModel, Nothing, OneObject, WholeList
 from kilocam.events.cases.store import CaseStore
 from kilocam.fleet import DEFAULT_TENANT, DisplayName, FleetConflict, InvalidField, Role, random_id
 from kilocam.fleet.access import Caller
-from kilocam.fleet.accounts import Credentials, Grant, User, UserDirectory, UserRole, user_id
+from kilocam.fleet.accounts import (
+    Credentials,
+    Grant,
+    RemovedUser,
+    User,
+    UserDirectory,
+    UserRole,
+    user_id,
+)
+from kilocam.fleet.accounts.access_revoker import AccessRevoker
 
 
 class Permissions(ApiModel):
@@ -37,7 +48,9 @@ class InviteUser(Permissions):
 class ChangeUser(Permissions, OneObject):
     """Changed fields of a user; all others stay."""
 
-    enabled: Annotated[bool, Field(description="False also ends all sessions.")] = True
+    enabled: Annotated[
+        bool, Field(description="False also ends the user's sessions, tokens and invitations.")
+    ] = True
 
 
 class PasskeyOut(ApiModel):
@@ -62,6 +75,13 @@ class UserOut(ApiModel):
     role: UserRole | None
     grants: list[Grant]
     enabled: bool
+    confirmed: Annotated[
+        bool,
+        Field(
+            description="False: the provider does not confirm this user. Messages and links pause "
+            "until the next sign-in."
+        ),
+    ]
     uses_codes: bool
     passkeys: list[PasskeyOut]
     invited_until: Annotated[str | None, Field(description="End of an unused invitation.")]
@@ -69,6 +89,23 @@ class UserOut(ApiModel):
 
 class UserList(WholeList[UserOut]):
     """All users, by name."""
+
+
+class RemovedUserOut(ApiModel):
+    """A removed user of the provider or of Home Assistant, who is kept out."""
+
+    id: str
+    name: str
+    kind: str
+    removed: str
+
+
+class RemovedUserList(WholeList[RemovedUserOut]):
+    """The users who are kept out, by name."""
+
+
+class UserTokenList(WholeList[TokenOut]):
+    """The valid tokens that a user has made, oldest first."""
 
 
 class InvitationOut(UserOut):
@@ -85,6 +122,8 @@ class UserEndpoints(EndpointSet):
     credentials: Credentials
     inbox: Inbox
     cases: CaseStore
+    rules: StoredRules
+    revoker: AccessRevoker
 
     @endpoint(
         name="list_users",
@@ -108,7 +147,9 @@ class UserEndpoints(EndpointSet):
     )
     async def invite(self, caller: Caller, given: InviteUser) -> InvitationOut:
         """A new user."""
-        user = _check_permissions(User(id=user_id(given.name), **dict(given)))
+        await self.users.reload(caller.tenant)  # another server may have just removed a namesake
+        id_ = self.users.present_id(caller.tenant, user_id(given.name))
+        user = _check_permissions(User(id=id_, **dict(given)))
         try:
             await self.users.add(caller.tenant, user, actor=caller.actor)
         except FleetConflict:
@@ -126,7 +167,10 @@ class UserEndpoints(EndpointSet):
     async def renew_invitation(self, caller: Caller, given: OneObject) -> InvitationOut:
         """A link with the secret in its fragment, which reaches no log of a server."""
         user, invitation = await self.credentials.invite(
-            caller.tenant, given.id, is_first_administrator=self._is_first(caller, given.id)
+            caller.tenant,
+            given.id,
+            actor=caller.actor,
+            is_first_administrator=self._is_first(caller, given.id),
         )
         return InvitationOut(**dict(user_out(user)), link=f"/#/invitation/{invitation}")
 
@@ -160,11 +204,26 @@ class UserEndpoints(EndpointSet):
                 raise InvalidField("role", "the provider's groups decide this: change them there")
             return _check_permissions(changed)
 
-        return user_out(await self.users.change(caller.tenant, given.id, edit))
+        user = await self.users.change(caller.tenant, given.id, edit)
+        if not given.enabled:
+            await self.revoker.revoke_made_by(caller.tenant, given.id, actor=caller.actor)
+        return user_out(user)
+
+    @endpoint(
+        name="list_user_tokens",
+        summary="List the tokens that end when a user is disabled or removed.",
+        method="GET",
+        path="/v1/users/{id}/tokens",
+        needs=Role.ADMIN,
+    )
+    async def list_tokens(self, caller: Caller, given: OneObject) -> UserTokenList:
+        """Those that the user has made, also by means of other tokens."""
+        tokens = await self.revoker.tokens.list_made_by(caller.tenant, f"user/{given.id}")
+        return UserTokenList(items=[token_out(e) for e in tokens if e.revoked_us is None])
 
     @endpoint(
         name="remove_user",
-        summary="Remove a user with private layouts, rules and links.",
+        summary="Remove a user with private layouts, rules, links, tokens and invitations.",
         method="DELETE",
         path="/v1/users/{id}",
         needs=Role.ADMIN,
@@ -173,10 +232,49 @@ class UserEndpoints(EndpointSet):
     async def remove(self, caller: Caller, given: OneObject) -> UserOut:
         """Remove a user; the result is for the audit log."""
         _refuse_self(caller, given.id)
-        await self.cases.remove_links(caller.tenant, f"user/{given.id}")
-        user = await self.users.remove(caller.tenant, given.id)
-        await self.inbox.clear(caller.tenant, f"user/{given.id}")
-        return user_out(user)
+        return user_out(await self.remove_user(caller.tenant, given.id, actor=caller.actor))
+
+    async def remove_user(self, tenant: str, id_: str, *, actor: str) -> User:
+        """The user is disabled first and deleted last, so a second call completes a broken one."""
+        subject = f"user/{id_}"
+        await self.users.change(tenant, id_, lambda user: user.replace(enabled=False))
+        await self.revoker.revoke_made_by(tenant, id_, actor=actor)
+        await self.cases.remove_links(tenant, subject)
+        for watch in (await self.rules.load(tenant)).all:
+            if watch.condition.owner == subject:
+                await self.rules.remove(tenant, watch.condition)
+        await self.inbox.clear(tenant, subject)
+        return await self.users.remove(tenant, id_)
+
+    @endpoint(
+        name="list_removed_users",
+        summary="List the removed users of the provider and of Home Assistant, who are kept out.",
+        method="GET",
+        path="/v1/removed-users",
+        needs=Role.ADMIN,
+    )
+    async def list_removed(self, caller: Caller, _given: Nothing) -> RemovedUserList:
+        """Other users need a new invitation anyway."""
+        removed = sorted(self.users.kept_out(caller.tenant), key=lambda e: e.name.casefold())
+        return RemovedUserList(items=[_removed_out(each) for each in removed])
+
+    @endpoint(
+        name="readmit_user",
+        summary="Let a removed user sign in again, as a new user.",
+        method="DELETE",
+        path="/v1/removed-users/{id}",
+        needs=Role.ADMIN,
+        status=204,
+    )
+    async def readmit(self, caller: Caller, given: OneObject) -> RemovedUserOut:
+        """The result is for the audit log."""
+        return _removed_out(await self.users.readmit(caller.tenant, given.id))
+
+
+def _removed_out(user: RemovedUser) -> RemovedUserOut:
+    return RemovedUserOut(
+        id=user.id, name=user.name, kind=user.kind, removed=format_time(user.removed_us)
+    )
 
 
 def _refuse_self(caller: Caller, id_: str) -> None:
@@ -201,6 +299,7 @@ def user_out(user: User) -> UserOut:
         role=user.role,
         grants=list(user.grants),
         enabled=user.enabled,
+        confirmed=user.is_confirmed(now_us()),
         uses_codes=bool(user.code_key),
         passkeys=[PasskeyOut(id=each.id, name=each.name) for each in user.passkeys],
         invited_until=format_time(user.invited_until_us) if user.invitation_hash else None,

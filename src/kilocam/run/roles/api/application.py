@@ -46,6 +46,7 @@ from kilocam.events.reports.descriptions.service import IncidentDescriber
 from kilocam.events.store.active_cameras import load_active_cameras
 from kilocam.fleet import AddressCipher
 from kilocam.fleet.access.rate_limit import RateLimit
+from kilocam.fleet.accounts.access_revoker import AccessRevoker
 from kilocam.fleet.settings.editor import SettingsEditor
 from kilocam.recording.evidence import ClipFiles
 from kilocam.run.installation.installation import Installation
@@ -134,7 +135,14 @@ async def build_application(
         *camera_endpoints(wiring, notifying.health),
         *event_endpoints(wiring, questions, notifying.searches, cases.exports),
         *import_endpoints(wiring),
-        UserEndpoints(stores.users, sign_in.credentials, notifying.service.inbox, cases.cases),
+        UserEndpoints(
+            stores.users,
+            sign_in.credentials,
+            notifying.service.inbox,
+            cases.cases,
+            notifying.service.rules,
+            AccessRevoker(stores.users, stores.fleet.tokens, stores.sessions),
+        ),
         AuditEndpoints(stores.audit_log, stores.users, documents),
         AccountEndpoints(stores.users, sign_in.credentials, sign_in.passkeys, sign_in.guesses),
         HttpsEndpoints(https, is_shared=installation.is_shared),
