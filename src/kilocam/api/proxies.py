@@ -17,7 +17,7 @@ from kilocam.fleet.accounts import IngressVisitor
 BASE_PATH = "app_root_path"
 """A key of the ASGI scope. `Request.base_url` reads it; routing reads only `root_path`."""
 INGRESS_USER = "kilocam.ingress_user"
-"""A key of the scope with an `IngressVisitor`, which only requests from `http.ingress_proxy` have."""
+"""The scope's key for an `IngressVisitor`; only requests from `http.ingress_proxy` have it."""
 INGRESS_PATH = re.compile(r"/api/hassio_ingress/[\w-]{1,128}", re.ASCII)
 _HOME_ADMINISTRATORS = "system-admin"
 """The group of Home Assistant's administrators and of its owner."""
@@ -71,7 +71,7 @@ class ProxyMiddleware:
 
 
 def _read_ingress_user(scope: Scope, headers: MutableHeaders) -> None:
-    # A second header of a name is the browser's: the Supervisor removes it only in its own spelling.
+    # A second header is the browser's: the Supervisor removes it only in its own spelling.
     id_ = ",".join(headers.getlist("x-remote-user-id"))
     if re.fullmatch(r"[\w-]{1,100}", id_, re.ASCII):
         name = headers.get("x-remote-user-display-name") or headers.get("x-remote-user-name", "")

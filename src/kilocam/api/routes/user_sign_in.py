@@ -19,6 +19,7 @@ from kilocam.fleet import DEFAULT_TENANT, DisplayName, InvalidField, Principal, 
 from kilocam.fleet.access import Problem
 from kilocam.fleet.access.rate_limit import GuessLimit
 from kilocam.fleet.accounts import Credentials, OidcClient, Passkeys, UserDirectory, user_id
+from kilocam.fleet.accounts.oidc import OfflineAccessRefused
 from kilocam.fleet.accounts.sessions import LINK_US, SessionManager
 
 _OIDC = "/v1/session/oidc"
@@ -165,8 +166,12 @@ class UserSignInRoutes(RouteSet):
         return SignedIn(signed_in=True)
 
     async def _begin(self, request: Request) -> Response:
+        return await self._send_to_provider(request, offline=True)
+
+    async def _send_to_provider(self, request: Request, *, offline: bool) -> Response:
         try:
-            url, flow = await self._provider().begin(self._url(request, f"{_OIDC}/callback"))
+            back = self._url(request, f"{_OIDC}/callback")
+            url, flow = await self._provider().begin(back, offline=offline)
         except KilocamError as error:
             return _back_to_page(error)
         response = RedirectResponse(url, 303)
@@ -184,6 +189,8 @@ class UserSignInRoutes(RouteSet):
             self.identity.sign_in(request, response, cookie, "OpenID Connect")
             kept = done.id_token if len(done.id_token) <= _MAX_COOKIE_BYTES else ""
             set_private_cookie(request, response, _ID_TOKEN_COOKIE, kept, done.until_us, path=_END)
+        except OfflineAccessRefused:
+            return await self._send_to_provider(request, offline=False)
         except KilocamError as error:
             response = _back_to_page(error)
         response.delete_cookie(_FLOW_COOKIE, _OIDC)

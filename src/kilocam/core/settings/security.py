@@ -28,7 +28,8 @@ class OidcSettings(Section):
     client_secret: Annotated[str, Field(repr=False)] = ""
     """Its secret. Default: a public client."""
     scopes: str = "openid profile email"
-    """Scopes to request. Some providers send groups only with the scope `groups`."""
+    """Scopes to request. Some providers send groups only with the scope `groups`. Kilocam adds
+    `offline_access` if the provider offers it."""
     groups_claim: str = "groups"
     """Claim that lists the groups of a user. Dots lead into it: `realm_access.roles`."""
     roles: dict[str, Annotated[str, _ROLE_OR_GRANT]] = {}
@@ -37,7 +38,8 @@ class OidcSettings(Section):
     tenant: Annotated[str, checked_id("tenant")] = "default"
     """Tenant of these users."""
     session: Annotated[DurationUs, Field(gt=0)] = parse_duration("12h")
-    """Time after which the provider is asked again."""
+    """How long a sign-in lasts. If the provider gives no refresh token, the user's alerts and links
+    pause after it, too."""
 
 
 class SecuritySettings(Section):

@@ -17,7 +17,7 @@ from kilocam.fleet.accounts.oidc_groups import has_too_many_groups
 from kilocam.fleet.accounts.oidc_provider import Json, OidcProvider, ProviderFailed
 from kilocam.fleet.accounts.oidc_users import read_groups, roles_of
 from kilocam.fleet.accounts.refresh_tokens import CONFIRMED_US, RefreshToken, RefreshTokens
-from kilocam.fleet.accounts.user import REFUSED_US, User, external_user_id, list_successive_ids
+from kilocam.fleet.accounts.user import REFUSED_US, User, external_user_id
 
 _CHECK_US = 5 * MINUTE_US
 _ROUND_US = 30 * SECOND_US
@@ -41,8 +41,8 @@ class ProviderChecker:
     tokens: RefreshTokens
     list_receivers: Callable[[str], Awaitable[Collection[str]]]
     clock: Clock = field(default_factory=SystemClock)
-    _failures: dict[str, ProviderFailed] = field(default_factory=dict, init=False)
-    """By user, until the next check."""
+    _failures: dict[tuple[str, int], ProviderFailed] = field(default_factory=dict, init=False)
+    """By user, with the time of the check. They count until another server has checked."""
 
     async def run(self) -> None:
         """Check the users until cancelled."""
@@ -69,23 +69,24 @@ class ProviderChecker:
 
     async def _check_due(self) -> None:
         tokens, every_us = await self.tokens.list(), min(_CHECK_US, self.settings.session)
-        for gone in self._failures.keys() - {each.id for each in tokens}:
+        for gone in self._failures.keys() - {(each.id, each.checked_us) for each in tokens}:
             del self._failures[gone]
         due = [e for e in tokens if not 0 <= self.clock.wall_us() - e.checked_us < every_us]
-        provider = await OidcProvider.discover(self.settings) if due else None
-        for token in due:
-            self._failures.pop(token.id, None)
-            try:
-                with suppress(FleetNotFound):  # the user was removed meanwhile
-                    assert provider is not None
-                    await self._check_user(provider, token)
-            except ProviderFailed as error:
-                self._failures[token.id] = error
-        for error in self._failures.values():
-            raise error
+        if due:
+            provider = await OidcProvider.discover(self.settings)
+            for token in due:
+                self._failures.pop((token.id, token.checked_us), None)
+                now_us = self.clock.wall_us()
+                try:
+                    with suppress(FleetNotFound):  # the user was removed meanwhile
+                        await self._check_user(provider, token, now_us)
+                except ProviderFailed as error:
+                    self._failures[token.id, now_us] = error
+        if failure := next(iter(self._failures.values()), None):
+            raise failure.with_traceback(None)
 
-    async def _check_user(self, provider: OidcProvider, token: RefreshToken) -> None:
-        tenant, now_us = self.tokens.tenant, self.clock.wall_us()
+    async def _check_user(self, provider: OidcProvider, token: RefreshToken, now_us: int) -> None:
+        tenant = self.tokens.tenant
         if not await self.tokens.claim(token, now_us):
             return
         token = token.replace(checked_us=now_us)
@@ -100,7 +101,7 @@ class ProviderChecker:
                 await self._confirm(tenant, token.id, until_us)
             return
         if await self.tokens.renew(token, str(answer.get("refresh_token") or secret)):
-            roles = await self._read_roles(provider, token.id, answer)
+            roles = await self._read_roles(provider, token, answer)
             await self._confirm(tenant, token.id, now_us + CONFIRMED_US, **roles)
 
     def _end_of_confirmation(self, token: RefreshToken, error: Exception) -> int | None:
@@ -110,18 +111,21 @@ class ProviderChecker:
         another code or with none, as they do if the client may not refresh at all.
         """
         end_of_session_us = token.signed_in_us + self.settings.session
-        if not isinstance(error, ProviderFailed) or error.code in _REFUSED_CLIENT:
-            return None if token.has_worked and isinstance(error, ProviderFailed) else end_of_session_us
+        if not isinstance(error, ProviderFailed):  # the key file was lost
+            return end_of_session_us
+        if error.code in _REFUSED_CLIENT:
+            return None if token.has_worked else end_of_session_us
         if error.code == "invalid_grant":
             return REFUSED_US
         if error.status != 400 or error.code in _NOT_ABOUT_USER:
             return None
         return REFUSED_US if token.has_worked else end_of_session_us
 
-    async def _read_roles(self, provider: OidcProvider, user_id: str, answer: Json) -> Json:
+    async def _read_roles(self, provider: OidcProvider, token: RefreshToken, answer: Json) -> Json:
         """The user's role and grants; nothing if the answer does not tell them.
 
-        It need not have an ID token (OpenID Connect Core section 12.2).
+        It need not have an ID token (OpenID Connect Core section 12.2). Missing groups mean none
+        only where they would have stood.
         """
         access_token, id_token = str(answer.get("access_token")), answer.get("id_token")
         if isinstance(id_token, str):
@@ -131,20 +135,22 @@ class ProviderChecker:
         if "sub" not in claims:
             return {}
         first_id = external_user_id("oidc", provider.configuration["issuer"], claims["sub"])
-        if not user_id.startswith(first_id):
+        if not token.id.startswith(first_id):
             raise ProviderFailed("answered about another user")
         claims, groups = await read_groups(provider, self.settings, claims, access_token)
         if groups is None and has_too_many_groups(claims, self.settings.groups_claim):
             return {}
-        if groups is None and not isinstance(id_token, str) and not had_groups:
-            return {}
+        if not (isinstance(id_token, str) or token.has_userinfo_groups):
+            if groups is None:
+                return {}
+            await self.tokens.note_userinfo_groups(token.id)
         return roles_of(self.settings, groups or [])
 
     async def _confirm(self, tenant: str, user_id: str, until_us: int, **roles: object) -> None:
         user = self.directory.users(tenant).get(user_id)
-        if user is not None and user.confirmed_until_us and user == user.replace(**roles):
-            if 0 <= until_us - user.confirmed_until_us < _MIN_EXTENSION_US:
-                return
+        gain_us = until_us - ((user and user.confirmed_until_us) or 0)
+        if user is not None and 0 < gain_us < _MIN_EXTENSION_US and user == user.replace(**roles):
+            return
 
         def edit(old: User) -> User:
             return old.replace(confirmed_until_us=until_us, **roles)

@@ -2,7 +2,7 @@
 
 import asyncio
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 from urllib.parse import quote_plus
@@ -33,20 +33,24 @@ _REMEDIES = {
 
 
 class ProviderFailed(KilocamError):
-    """The provider does not answer, or not as it should."""
+    """The provider does not answer, or not as it should; a refusal has `code` and HTTP `status`."""
 
-    def __init__(self, reason: str, remedy: str = _RETRY) -> None:
+    def __init__(self, reason: str, remedy: str = _RETRY, code: str = "", status: int = 0) -> None:
         super().__init__(f"the sign-in provider {reason}: {remedy}")
+        self.code, self.status = code, status
 
 
-def provider_refusal(reason: str, answer: Mapping[str, object], secret: str = "") -> ProviderFailed:
-    """The error for an answer with `error` and `error_description`, without the `secret`."""
+def provider_refusal(
+    reason: str, answer: Mapping[str, object], secrets: Sequence[str] = (), status: int = 0
+) -> ProviderFailed:
+    """The error for an answer with `error` and `error_description`, without the `secrets`."""
     code = str(answer.get("error") or "")
     words = ": ".join(filter(None, (code, str(answer.get("error_description") or ""))))
-    words = words.replace(secret, "***") if secret else words
+    for secret in filter(None, secrets):
+        words = words.replace(secret, "***")
     words = "".join(filter(str.isprintable, " ".join(words.split())))[:250]
     reason += f' and said "{words}"' if words else ""
-    return ProviderFailed(reason, _REMEDIES.get(code, _RETRY))
+    return ProviderFailed(reason, _REMEDIES.get(code, _RETRY), code, status)
 
 
 class OidcProvider:
@@ -69,21 +73,27 @@ class OidcProvider:
 
     async def redeem(self, **form: str) -> Json:
         """The tokens for a code."""
-        client_id, secret = self._settings.client_id, self._settings.client_secret
-        form["grant_type"], login = "authorization_code", None
+        return await self._request_tokens(grant_type="authorization_code", **form)
+
+    async def refresh(self, token: str) -> Json:
+        """New tokens for a refresh token (RFC 6749 section 6)."""
+        return await self._request_tokens(grant_type="refresh_token", refresh_token=token)
+
+    async def _request_tokens(self, **form: str) -> Json:
+        client_id, secret, login = self._settings.client_id, self._settings.client_secret, None
         methods = self.configuration.get("token_endpoint_auth_methods_supported")
         if secret and (not methods or "client_secret_basic" in methods):
             login = (quote_plus(client_id), quote_plus(secret))  # RFC 6749 section 2.3.1
         else:
             form |= {"client_id": client_id} | ({"client_secret": secret} if secret else {})
-        url = self.configuration["token_endpoint"]
+        url, hidden = self.configuration["token_endpoint"], (secret, form.get("refresh_token", ""))
         try:
-            return await _request("POST", url, secret=secret, data=form, auth=login)
+            return await _request("POST", url, secrets=hidden, data=form, auth=login)
         except ProviderFailed as error:
             if login in (None, (client_id, secret)) or not str(error).endswith(_CHECK_CLIENT):
                 raise
         # Glewlwyd does not decode the login, so it refuses a secret with characters like + or /.
-        return await _request("POST", url, secret=secret, data=form, auth=(client_id, secret))
+        return await _request("POST", url, secrets=hidden, data=form, auth=(client_id, secret))
 
     async def verify_id_token(self, token: str) -> Json:
         """The claims of an ID token (OpenID Connect Core section 3.1.3.7)."""
@@ -99,7 +109,7 @@ class OidcProvider:
         if not isinstance(url := self.configuration.get("userinfo_endpoint"), str):
             return {}
         bearer = {"Authorization": f"Bearer {access_token}"}
-        return await _request("GET", url, secret=access_token, headers=bearer)
+        return await _request("GET", url, secrets=[access_token], headers=bearer)
 
     async def read_access_token(self, access_token: str) -> Json:
         """The claims of an access token that the provider signed for this client; else none.
@@ -136,7 +146,7 @@ class OidcProvider:
             raise ProviderFailed(f"sent a token that is not valid ({error})") from None
 
 
-async def _request(method: str, url: str, *, secret: str = "", **options: Any) -> Json:
+async def _request(method: str, url: str, *, secrets: Sequence[str] = (), **options: Any) -> Json:
     """A JSON object from the provider; `options` are those of the HTTP client."""
     import httpx2  # only installations with a provider load it
 
@@ -161,7 +171,7 @@ async def _request(method: str, url: str, *, secret: str = "", **options: Any) -
         # Only the request for tokens is a POST; its 401 is about the client's login.
         usual = {"error": "invalid_client"} if (method, answer.status_code) == ("POST", 401) else {}
         reason = f"answered {answer.status_code} at {answer.url.path}"
-        raise provider_refusal(reason, usual | (found or {}), secret)
+        raise provider_refusal(reason, usual | (found or {}), secrets, answer.status_code)
     if found is None:
         raise ProviderFailed("sent no JSON object")
     return found

@@ -22,6 +22,8 @@ class RefreshToken(Document):
     checked_us: int
     """When an API server has last begun to ask the provider with it."""
     has_worked: bool = False
+    has_userinfo_groups: bool = False
+    """UserInfo or the access token has listed groups, so it would list them again."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,6 +60,12 @@ class RefreshTokens:
     async def renew(self, token: RefreshToken, secret: str) -> bool:
         """Store what the provider has answered to a claimed token; false after a new sign-in."""
         return await self._change(token, sealed=self._seal(token.id, secret), has_worked=True)
+
+    async def note_userinfo_groups(self, user_id: str) -> None:
+        """Set `has_userinfo_groups`."""
+        await self.documents.change(
+            self.tenant, RefreshToken, user_id, lambda e: e.replace(has_userinfo_groups=True)
+        )
 
     async def drop(self, token: RefreshToken) -> bool:
         """Remove a claimed token; false if a new sign-in has replaced it."""

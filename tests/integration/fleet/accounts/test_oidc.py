@@ -4,6 +4,7 @@ import asyncio
 import subprocess
 import sys
 from contextlib import ExitStack, suppress
+from dataclasses import replace
 from urllib.parse import unquote
 
 import httpx
@@ -85,6 +86,44 @@ async def test_groups_give_roles_across_key_rotation_until_expiry_or_sign_out(ap
     ok(await ann.delete("/v1/session"))
     assert (await ann.get("/v1/session")).status_code == 401
     assert provider.http.get((await ann.get("/v1/session/oidc/end")).headers["location"]).is_success
+
+
+async def test_groups_and_revocation_at_the_provider_apply_without_a_sign_in(api, provider):
+    provider.start()
+    ann, users, clock = api.client(), api.stores.users, FakeClock(now_us())
+    await ann.get(await provider.authorise(ann, "it"))
+    (id_,) = users.users("default")
+
+    async def check():
+        clock.advance(600_000_000)
+        await replace(api.application.provider, clock=clock).check()
+        return users.principal("default", id_)
+
+    assert (await check()).role == "admin"
+    provider.http.put("/users/ann", json={"groups": ["guards"]})
+    assert (await check()).cameras == {"gate"}
+    provider.http.put("/users/ann", json={"name": "Ann"})
+    assert await check() is None
+    provider.http.put("/users/ann", json={"groups": ["it"]})
+    assert await check()
+    provider.http.post("/users/ann/revoke-tokens")
+    assert await check() is None
+    assert (await ann.get("/v1/session")).status_code == 401
+    await ann.get(await provider.authorise(ann, "it"))
+    assert await check()
+
+
+async def test_removed_user_stays_out_until_let_in_again(api, provider):
+    provider.start()
+    ann, admin = api.client(), api.admin()
+    await ann.get(await provider.authorise(ann, "it"))
+    id_ = ok(await ann.get("/v1/session"))["user"]
+    ok(await admin.delete(f"/v1/users/{id_}"))
+    assert await api.application.provider.tokens.list() == []
+    assert "was removed" in await problem_of(ann, await provider.authorise(ann, "it"))
+    ok(await admin.delete(f"/v1/removed-users/{id_}"))
+    assert await problem_of(ann, await provider.authorise(ann, "it")) == ""
+    assert ok(await ann.get("/v1/session"))["user"] != id_
 
 
 async def test_absent_provider_foreign_answer_and_expired_token_are_explained(api, provider):

@@ -1,17 +1,22 @@
 """Sign-in at a provider that answers as Keycloak, Entra ID, Authentik and others do."""
 
+import asyncio
 import json
 import threading
 import time
 from base64 import b64decode
+from dataclasses import replace
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qsl, unquote, urlsplit
 
 import jwt
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec
+from testlib.clock import FakeClock
 from tests.fakes.whole_api import ok
 
+from kilocam.core import DAY_US, HOUR_US, now_us
+from kilocam.core.failures import current_failures
 from kilocam.core.settings import OidcSettings
 from kilocam.fleet.accounts.oidc_provider import OidcProvider, ProviderFailed
 from kilocam.run.supervisor.logging_setup import redact
@@ -23,7 +28,8 @@ ROLES = {"realm_access": {"roles": ["it"]}}
 
 class Handler(BaseHTTPRequestHandler):
     def do_GET(self):
-        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        form = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
+        self.server.refreshed += [v for name, v in parse_qsl(form) if name == "refresh_token"]
         status, body = self.server.answers[self.path.rpartition("/")[2]]
         self.send_response(status)
         self.end_headers()
@@ -44,7 +50,7 @@ class Provider(ThreadingHTTPServer):
         configuration = {f"{each}_endpoint": f"{self.url}/{each}" for each in names}
         configuration |= {"issuer": self.url, "jwks_uri": f"{self.url}/keys"}
         public = jwt.algorithms.ECAlgorithm.to_jwk(self.key.public_key(), as_dict=True)
-        self.logins = []
+        self.logins, self.refreshed = [], []
         self.answers = {
             "openid-configuration": (200, configuration),
             "keys": (200, {"keys": [public]}),
@@ -55,11 +61,13 @@ class Provider(ThreadingHTTPServer):
         algorithm = "HS256" if key == SECRET else "ES256"
         return jwt.encode(usual | claims, jwt.Key.load(key or self.key, algorithm), algorithm)
 
-    async def sign_in(self, client, claims, *, access="opaque", key=None, query=None, **answers):
+    async def sign_in(
+        self, client, claims, *, access="opaque", key=None, query=None, refresh=None, **answers
+    ):
         """The problem that the page is given."""
         asked = query_of(await client.get("/v1/session/oidc"))
         self.id_token = self.sign(claims | {"nonce": asked["nonce"]}, key)
-        tokens = {"id_token": self.id_token, "access_token": access}
+        tokens = {"id_token": self.id_token, "access_token": access, "refresh_token": refresh}
         self.answers |= {"token": (200, tokens), "userinfo": (200, {"sub": "ann"})} | answers
         back = (query or {"code": "c"}) | {"state": asked["state"]}
         answer = await client.get("/v1/session/oidc/callback", params=back)
@@ -159,3 +167,114 @@ async def test_sign_out_sends_the_id_token_or_asks_for_no_way_back(api, provider
     await provider.sign_in(ann, {"groups": ["it"]})
     assert await provider.sign_in(ann, {"groups": ["it"], "padding": "x" * 5000}) == ""
     assert query_of(await ann.get("/v1/session/oidc/end")) == {"client_id": "kilocam"}
+
+
+class Checks:
+    """Checks of Ann, who has signed in; each is ten minutes after the last."""
+
+    def __init__(self, api, provider):
+        self.api, self.provider, self.clock = api, provider, FakeClock(now_us())
+        self.checker = replace(api.application.provider, clock=self.clock)
+
+    @property
+    def ann(self):
+        (user,) = self.api.stores.users.users("default").values()
+        return user
+
+    @property
+    def gets_messages(self):
+        return self.api.stores.users.principal("default", self.ann.id) is not None
+
+    async def run(self, status, body):
+        self.provider.answers["token"] = status, body
+        self.clock.advance(600_000_000)
+        await asyncio.gather(self.checker.check(), replace(self.checker).check())
+
+    async def renew(self, token="next", groups=("it",)):
+        id_token = self.provider.sign({"groups": groups})
+        await self.run(200, {"id_token": id_token, "access_token": "a", "refresh_token": token})
+
+
+def paused_alerts():
+    return [each.detail for each in current_failures() if each.kind == "alerts_paused"]
+
+
+@pytest.mark.parametrize(
+    "refusal", [{"error": "invalid_grant"}, {"error": "invalid_request"}, None]
+)
+async def test_refused_user_gets_no_messages_until_the_next_sign_in(api, provider, refusal):
+    await provider.sign_in(api.client(), {"groups": ["it"], "name": "Ann"}, refresh="first")
+    checks = Checks(api, provider)
+    await checks.renew("second")
+    assert checks.gets_messages
+    await checks.run(400, refusal)
+    assert provider.refreshed == ["first", "second"]
+    assert not checks.gets_messages
+    assert not ok(await api.admin().get("/v1/users"))["items"][0]["confirmed"]
+    assert "Ann" in paused_alerts()[0]
+
+    await provider.sign_in(api.client(), {"groups": ["it"]}, refresh="third")
+    await checks.renew()
+    assert (checks.gets_messages, paused_alerts()) == (True, [])
+
+
+async def test_outage_of_the_provider_changes_nobody_and_hides_the_token(api, provider):
+    await provider.sign_in(api.client(), {"groups": ["it"]}, refresh="the-token")
+    checks = Checks(api, provider)
+    before = checks.ann
+    for answer in (
+        (503, None),
+        (403, None),
+        (401, {"error": "invalid_client"}),
+        (400, {"error": "temporarily_unavailable", "error_description": "with the-token"}),
+    ):
+        provider.answers["token"] = answer
+        checks.clock.advance(600_000_000)
+        with pytest.raises(ProviderFailed) as failure:
+            await checks.checker.check()
+        assert "the-token" not in str(failure.value)
+    assert checks.ann == before
+    checks.clock.advance(8 * DAY_US)
+    assert not checks.ann.is_confirmed(checks.clock.wall_us())
+    await checks.renew()
+    assert checks.ann.is_confirmed(checks.clock.wall_us())
+
+
+@pytest.mark.parametrize("token", [None, "not for this client"])
+async def test_sign_in_counts_for_one_session_if_the_provider_cannot_be_asked(api, provider, token):
+    await provider.sign_in(api.client(), {"groups": ["it"]}, refresh=token)
+    checks = Checks(api, provider)
+    await checks.run(400, {"error": "unauthorized_client"})
+    assert checks.gets_messages
+    assert not checks.ann.is_confirmed(now_us() + 12 * HOUR_US + 1)
+
+
+async def test_groups_of_the_id_token_stay_if_a_refresh_has_none(api, provider):
+    await provider.sign_in(api.client(), {"groups": ["it"]}, refresh="first")
+    checks = Checks(api, provider)
+    await checks.run(200, {"access_token": "a"})
+    assert checks.gets_messages
+    await checks.renew(groups=["cooks"])
+    assert (checks.gets_messages, provider.refreshed) == (False, ["first", "first"])
+
+
+async def test_user_from_before_the_checks_gets_a_week(api, provider):
+    await provider.sign_in(api.client(), {"groups": ["it"]})
+    checks = Checks(api, provider)
+    await api.stores.users.change(
+        "default", checks.ann.id, lambda user: user.replace(confirmed_until_us=None)
+    )
+    await checks.checker.check()
+    assert [checks.ann.is_confirmed(now_us() + days * DAY_US) for days in (6, 8)] == [True, False]
+
+
+async def test_offline_access_is_asked_for_unless_the_provider_refuses_it(api, provider):
+    ann = api.client()
+    provider.answers["openid-configuration"][1]["scopes_supported"] = ["openid", "offline_access"]
+    asked = query_of(await ann.get("/v1/session/oidc"))
+    assert asked["scope"].endswith(" offline_access")
+    for is_first in (True, False):
+        back = {"error": "invalid_scope", "state": asked["state"]}
+        answer = await ann.get("/v1/session/oidc/callback", params=back)
+        asked = query_of(answer)
+        assert asked.get("scope") == ("openid profile email" if is_first else None)

@@ -202,7 +202,7 @@ class UserEndpoints(EndpointSet):
                 return changed
             if user.kind == "oidc":
                 raise InvalidField("role", "the provider's groups decide this: change them there")
-            return _check_permissions(changed)
+            return changed if user.kind == "ingress" else _check_permissions(changed)
 
         user = await self.users.change(caller.tenant, given.id, edit)
         if not given.enabled:

@@ -47,6 +47,7 @@ from kilocam.events.store.active_cameras import load_active_cameras
 from kilocam.fleet import AddressCipher
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.accounts.access_revoker import AccessRevoker
+from kilocam.fleet.accounts.oidc_checks import ProviderChecker
 from kilocam.fleet.settings.editor import SettingsEditor
 from kilocam.recording.evidence import ClipFiles
 from kilocam.run.installation.installation import Installation
@@ -57,7 +58,7 @@ from kilocam.run.roles.api.health_overview import build_health, machine_admin
 from kilocam.run.roles.api.known_people import people_endpoints
 from kilocam.run.roles.api.notifying import build_notifying
 from kilocam.run.roles.api.questions import open_questions
-from kilocam.run.roles.api.routes import bind_routes, user_sign_in
+from kilocam.run.roles.api.routes import bind_routes, provider_checker, user_sign_in
 from kilocam.run.roles.api.server import ApiServer
 from kilocam.run.roles.api.stores import ApiStores
 from kilocam.run.roles.api.wiring import ApiWiring
@@ -90,6 +91,7 @@ class ApiApplication:
     site_erasures: SiteErasures
     erasures: ErasureSteps
     describer: IncidentDescriber
+    provider: ProviderChecker
 
 
 async def build_application(
@@ -194,6 +196,7 @@ async def build_application(
         site_erasures,
         erasures,
         questions.describer,
+        provider_checker(wiring, notifying.service.rules),
     )
 
 

@@ -7,7 +7,7 @@ import { Check, Choices, Field, Form, Option, Pending, Values, cameraOptions, pl
 import { IconButton } from "../ui/IconButton";
 import { formatWhen } from "../format";
 import { LinkToSend } from "../ui/LinkToSend";
-import { Grant, InvitationOut, UserOut } from "../operations";
+import { Grant, InvitationOut, RemovedUserOut, UserOut } from "../operations";
 import { groupsOf, useCameraName, useShared } from "../session";
 import { useLoad } from "../ui/useLoad";
 import { t } from "../i18n";
@@ -34,10 +34,22 @@ const showInvitation = ({ name, link, invited_until }: InvitationOut) =>
     />,
   );
 
+const loadUsers = async () => {
+  const [users, removed] = await Promise.all([api("list_users", {}), api("list_removed_users", {})]);
+  return { items: users.items, removed: removed.items };
+};
+
+/** Asks a question, and names the API tokens that end with the user. Without tokens, `always` decides. */
+async function confirmEnd(id: string, question: string, always: boolean): Promise<boolean> {
+  const tokens = (await api("list_user_tokens", { id })).items.map((token) => token.name || token.id);
+  if (!tokens.length) return !always || confirm(question);
+  return confirm(`${question}\n${t("The tokens that this user has made end for good: {0}", tokens.join(", "))}`);
+}
+
 export function PeopleSettings() {
   const { session } = useShared();
   const nameOf = useCameraName();
-  const { data, trouble, reload } = useLoad(() => api("list_users", {}));
+  const { data, trouble, reload } = useLoad(loadUsers);
   const open = (title: string, kind: string, user?: UserOut) =>
     openDialog(title, <UserForm {...{ kind, user, reload }} />);
   const factsOf = (user: UserOut) => [
@@ -45,6 +57,8 @@ export function PeopleSettings() {
     user.kind === "ingress" && "Home Assistant",
     user.role && Object.fromEntries(ROLES)[user.role],
     ...user.grants.flatMap(({ groups = [], cameras = [] }) => [...groups, ...cameras.map(nameOf)]),
+    !user.role && !user.grants.length && t("No cameras yet"),
+    !user.confirmed && t("Messages pause until the next sign-in"),
     user.invited_until && t("Invited"),
     !user.enabled && t("Disabled"),
   ];
@@ -83,6 +97,32 @@ export function PeopleSettings() {
           </li>
         ))}
       </ul>
+      {!!data?.removed.length && <RemovedUsers users={data.removed} reload={reload} />}
+    </>
+  );
+}
+
+function RemovedUsers({ users, reload }: { users: RemovedUserOut[]; reload: () => void }) {
+  const readmit = async ({ id, name }: RemovedUserOut) => {
+    await api("readmit_user", { id }).then(reload);
+    announce(t("{0} may come again, as a new user", name));
+  };
+  return (
+    <>
+      <h3>{t("Removed and kept out")}</h3>
+      <ul class="rows">
+        {users.map((user) => (
+          <li key={user.id}>
+            <div class="row-text">
+              <b>{user.name}</b>
+              <small>{`${user.kind === "ingress" ? "Home Assistant" : "OpenID"} · ${formatWhen(Date.parse(user.removed))}`}</small>
+            </div>
+            <button type="button" onClick={attempt(() => readmit(user))}>
+              {t("Let in again")}
+            </button>
+          </li>
+        ))}
+      </ul>
     </>
   );
 }
@@ -98,6 +138,7 @@ function UserForm({ kind, user, reload }: { kind: string; user?: UserOut; reload
     const permissions = kind === "oidc" ? {} : { role: (role || null) as UserOut["role"], grants };
     if (user) {
       const { id, role, grants, enabled } = user;
+      if (enabled && !text("enabled") && !(await confirmEnd(id, t("Disable {0}?", user.name), false))) return;
       await api("change_user", { id, enabled: !!text("enabled"), ...permissions });
       announce(t("Change saved"), () => api("change_user", { id, role, grants, enabled }).then(reload));
     } else
@@ -107,7 +148,7 @@ function UserForm({ kind, user, reload }: { kind: string; user?: UserOut; reload
     reload();
   };
   const remove = async ({ id, name }: UserOut) => {
-    if (!confirm(t("Remove {0}?", name))) return;
+    if (!(await confirmEnd(id, t("Remove {0}?", name), true))) return;
     await api("remove_user", { id }).then(reload);
     announce(t("{0} was removed", name));
   };
