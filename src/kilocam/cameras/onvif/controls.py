@@ -12,6 +12,7 @@ from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
+from typing import Protocol
 from urllib.parse import parse_qsl, urlsplit
 
 from kilocam.cameras.ingest import CameraConnection, CertificatePins, TcpDialler, connect
@@ -20,14 +21,16 @@ from kilocam.cameras.onvif.device import OnvifDevice
 from kilocam.cameras.onvif.errors import OnvifError, OnvifUnsupportedError
 from kilocam.cameras.onvif.profiles import MediaProfile, read_profiles
 from kilocam.cameras.onvif.ptz import Preset, PtzAbilities, Velocity, open_head
-from kilocam.cameras.onvif.ptz_driver import PtzDriver
+from kilocam.cameras.onvif.ptz_driver import PtzDriver, TurnNote
 from kilocam.cameras.onvif.speaker import CameraSpeaker, SessionOpener, has_speaker, open_speaker
+from kilocam.cameras.onvif.turns import TurnRecorder
 from kilocam.core import CameraKey, KilocamError
 from kilocam.core.background import cancel_tasks
 from kilocam.core.types.camera_options import Transport
 from kilocam.fleet import Assignment
 from kilocam.fleet.camera_logins import split_login, with_login
 from kilocam.fleet.control_leases import ControlLeases
+from kilocam.fleet.views.history import HOME
 from kilocam.media.rtsp import SessionRequest
 
 MAX_MOVE_S = 10.0
@@ -37,6 +40,18 @@ _KEEP_S = 600.0
 _NOTE_EVERY_S = 3.0
 _SPEAKER_LEASE_S = 10.0
 _log = logging.getLogger(__name__)
+
+
+class CameraAddress(Protocol):
+    """A camera's settings, as far as they tell its profiles."""
+
+    @property
+    def camera(self) -> str:
+        """Its id."""
+
+    @property
+    def url(self) -> str:
+        """The address of its stream."""
 
 
 @dataclass(slots=True)
@@ -63,6 +78,7 @@ class CameraControls:
         pin_folder: has the pinned certificates of cameras.
         networks: has the rules for restricted cameras.
         leases: keeps two callers apart, also on different servers without the queue.
+        turns: notes where cameras point, so that their masks hide what they were drawn for.
 
     Attributes:
         share: passes a command on to `follow` of the other API servers.
@@ -75,7 +91,10 @@ class CameraControls:
         pin_folder: Path | None = None,
         networks: TenantNetworks | None = None,
         leases: ControlLeases | None = None,
+        *,
+        turns: TurnRecorder | None = None,
     ) -> None:
+        self._turns = turns
         self._leases = leases
         self.share: Callable[[tuple[CameraKey, float | None]], Awaitable[None]] | None = None
         self._find_camera = find_camera
@@ -104,7 +123,7 @@ class CameraControls:
     ) -> None:
         """Move for some seconds, unless another command follows."""
         camera = await self._camera(key)
-        await camera.driver.move(velocity, seconds, actor)
+        await camera.driver.move(velocity, seconds, actor, self._turning(camera, seconds=seconds))
         await self._report_turn(camera, seconds)
 
     async def stop(self, key: CameraKey) -> None:
@@ -118,7 +137,8 @@ class CameraControls:
         """Start the way to the home position."""
         camera = await self._camera(key)
         camera.driver.head.check_home()
-        await camera.driver.go_to(camera.driver.head.go_home, actor)
+        note = self._turning(camera, preset=HOME)
+        await camera.driver.go_to(camera.driver.head.go_home, actor, note)
         await self._report_turn(camera, None)
 
     async def list_presets(self, key: CameraKey) -> list[Preset]:
@@ -127,13 +147,19 @@ class CameraControls:
 
     async def save_preset(self, key: CameraKey, name: str) -> Preset:
         """Store the present position in the camera."""
-        return await (await self._camera(key)).driver.head.save_preset(name)
+        preset = await (await self._camera(key)).driver.head.save_preset(name)
+        if self._turns is not None:
+            await self._turns.store.change(key, lambda views: views.with_preset(preset.token))
+        return preset
 
-    async def go_to_preset(self, key: CameraKey, token: str, actor: str = "") -> Preset:
-        """Start the way to a preset."""
+    async def go_to_preset(
+        self, key: CameraKey, token: str, actor: str = "", *, return_after_s: float | None = None
+    ) -> Preset:
+        """Start the way to a preset; the process `onvif` turns it back after `return_after_s`."""
         camera = await self._camera(key)
         preset = await camera.driver.head.find_preset(token)
-        await camera.driver.go_to(partial(camera.driver.head.go_to_preset, preset), actor)
+        note = self._turning(camera, preset=preset.token, return_after_s=return_after_s)
+        await camera.driver.go_to(partial(camera.driver.head.go_to_preset, preset), actor, note)
         await self._report_turn(camera, None)
         return preset
 
@@ -142,6 +168,8 @@ class CameraControls:
         head = (await self._camera(key)).driver.head
         preset = await head.find_preset(token)
         await head.remove_preset(preset)
+        if self._turns is not None:
+            await self._turns.store.change(key, lambda views: views.without_preset(preset.token))
         return preset
 
     @asynccontextmanager
@@ -164,6 +192,21 @@ class CameraControls:
             task.cancel()
         stops = [camera.driver.close() for camera in self._known.values()]
         await asyncio.gather(*stops, *tasks, return_exceptions=True)
+
+    def _turning(
+        self,
+        camera: _KnownCamera,
+        *,
+        seconds: float | None = None,
+        preset: str | None = None,
+        return_after_s: float | None = None,
+    ) -> TurnNote | None:
+        if self._turns is None:
+            return None
+        key, head = camera.settings.key, camera.driver.head
+        return self._turns.turning(
+            key, head, seconds=seconds, preset=preset, return_after_s=return_after_s
+        )
 
     @asynccontextmanager
     async def _lease_speaker(self, key: CameraKey) -> AsyncIterator[None]:
@@ -258,7 +301,7 @@ class CameraControls:
             del self._notes[key]
 
 
-def own_profiles(settings: Assignment, profiles: Sequence[MediaProfile]) -> list[MediaProfile]:
+def own_profiles(settings: CameraAddress, profiles: Sequence[MediaProfile]) -> list[MediaProfile]:
     """The profiles that show the camera's picture.
 
     A recorder has the profiles of many cameras. A guess would let the operator of one camera turn

@@ -10,7 +10,14 @@ from xml.etree.ElementTree import Element
 from kilocam.cameras.onvif.device import OnvifDevice
 from kilocam.cameras.onvif.errors import OnvifAnswerError, OnvifFaultError, OnvifUnsupportedError
 from kilocam.cameras.onvif.profiles import MediaProfile
-from kilocam.cameras.onvif.xml_values import clean_text, find_all, read_number, read_text
+from kilocam.cameras.onvif.xml_values import (
+    clean_text,
+    find_all,
+    find_one,
+    read_number,
+    read_text,
+)
+from kilocam.fleet.views.history import Position
 
 MAX_NAME_CHARS = 64
 """The length of `tt:Name` and `tt:ReferenceToken`."""
@@ -117,6 +124,25 @@ class PtzHead:
         """Start the way to the home position."""
         await self._call("GotoHomePosition")
 
+    async def read_position(self) -> Position | None:
+        """Where the camera points (section 5.2.8); None if it does not tell."""
+        try:
+            found = find_one(await self._call("GetStatus"), "PTZStatus/Position")
+        except OnvifFaultError, OnvifAnswerError:
+            return None
+        pan_tilt, zoom = find_one(found, "PanTilt"), find_one(found, "Zoom")
+        position = Position(_read_axis(pan_tilt, "x"), _read_axis(pan_tilt, "y"), _read_axis(zoom))
+        return None if position == Position() else position
+
+    async def go_to_position(self, position: Position) -> None:
+        """Start the way to a result of `read_position`."""
+        axes: dict[str, object] = {}
+        if position.pan is not None and position.tilt is not None:
+            axes["PanTilt"] = {"x": round(position.pan, 4), "y": round(position.tilt, 4)}
+        if position.zoom is not None:
+            axes["Zoom"] = {"x": round(position.zoom, 4)}
+        await self._call("AbsoluteMove", Position=axes)
+
     async def list_presets(self) -> list[Preset]:
         """The presets, in the camera's order."""
         self._need(self.abilities.presets, "has no presets")
@@ -191,6 +217,14 @@ async def open_head(device: OnvifDevice, profiles: Sequence[MediaProfile]) -> Pt
     profile = next((each.token for each in profiles if each.has_ptz), "")
     node = await _read_node(device, profile) if profile and "ptz" in device.features else None
     return PtzHead(device, profile, node)
+
+
+def _read_axis(vector: Element | None, name: str = "x") -> float | None:
+    try:
+        value = float("" if vector is None else vector.get(name, ""))
+    except ValueError:
+        return None
+    return value if math.isfinite(value) else None
 
 
 def _read_space(node: Element | None, name: str) -> _SpeedSpace | None:

@@ -3,7 +3,7 @@
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
+from contextlib import AbstractAsyncContextManager, nullcontext, suppress
 from time import monotonic
 
 from kilocam.cameras.onvif.errors import OnvifError
@@ -19,6 +19,9 @@ _CLOSE_S = 2.0
 LEASE_WAIT_S = 1.0
 """A command or a Stop waits so long for the database, and is then sent without it."""
 _log = logging.getLogger(__name__)
+
+type TurnNote = AbstractAsyncContextManager[None]
+"""Surrounds a command once it is certain that it will be sent."""
 
 
 class PtzDriver:
@@ -44,7 +47,9 @@ class PtzDriver:
         """Whether a continuous move has not been stopped yet."""
         return self._watchdog is not None and not self._watchdog.done()
 
-    async def move(self, velocity: Velocity, seconds: float, actor: str) -> None:
+    async def move(
+        self, velocity: Velocity, seconds: float, actor: str, note: TurnNote | None = None
+    ) -> None:
         """Move for some seconds; raises `FleetConflict` while another actor's move lasts."""
 
         async def send() -> None:
@@ -52,19 +57,23 @@ class PtzDriver:
             await self._take_lease(actor, seconds, self.head.profile)
             # The camera may have got the command, and its answer was lost.
             with undo_on_error(lambda: self._stop_after(0)):
-                await self.head.move(velocity, seconds)
+                async with note or nullcontext():
+                    await self.head.move(velocity, seconds)
             self._stop_after(seconds)
 
         await self._send_newest(send)
 
-    async def go_to(self, command: Callable[[], Awaitable[None]], actor: str) -> None:
+    async def go_to(
+        self, command: Callable[[], Awaitable[None]], actor: str, note: TurnNote | None = None
+    ) -> None:
         """Send the way to a position, which replaces a continuous move; raises as `move`."""
 
         async def send() -> None:
             await self._take_lease(actor, 0, "")
             # Nobody else ends the move that it was to replace.
             with undo_on_error(lambda: self._stop_after(0)):
-                await command()
+                async with note or nullcontext():
+                    await command()
             self._stop_after(None)
 
         await self._send_newest(send)

@@ -4,7 +4,7 @@ Times and key frames stay as in the original. There are no B-frames, so each pic
 soon as it is decoded.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 from functools import lru_cache
@@ -17,6 +17,8 @@ from av.video.codeccontext import VideoCodecContext
 from av.video.frame import PictureType, VideoFrame
 from av.video.reformatter import ColorRange, VideoReformatter
 
+from kilocam.core.types.camera_rules import REDACT_ALL
+from kilocam.core.types.turned_away import drawn_masks, is_turned_away, turned_away_times
 from kilocam.media.bitstream import H264NalKind, h264_nal_kind, split_annex_b
 from kilocam.media.codecs.codec_config import h264_format, h264_parameter_sets
 from kilocam.media.codecs.deinterlace import deinterlace
@@ -78,6 +80,7 @@ class H264Transcoder:
         view: how they are altered.
         decoder: opens their decoder.
         find: finds the people and vehicles that a redaction hides.
+        wall_us: gives the time of a timestamp. Without it, a view with `TurnedAway` hides all.
     """
 
     def __init__(
@@ -87,9 +90,13 @@ class H264Transcoder:
         view: ViewOptions = UNALTERED_VIEW,
         decoder: DecoderFactory = open_video_decoder,
         find: ObjectFinder | None = None,
+        *,
+        wall_us: Callable[[int], int] | None = None,
     ) -> None:
+        self._wall_us = wall_us if turned_away_times(view.hidden) else None
+        hidden = drawn_masks(view.hidden) if self._wall_us else view.hidden
         self._view, self._size, self._rotation = view, picture_size(entry), entry.rotation
-        self._redactor = VideoRedactor(view.hidden, find, clock_rate, self._size)
+        self._redactor = VideoRedactor(hidden, find, clock_rate, self._size)
         self._entry = entry
         self._open(decoder)
         self._encoder = H264Encoder(shown_size(entry, view), clock_rate, low=view.low)
@@ -138,6 +145,8 @@ class H264Transcoder:
                 continue
             self._last = pts
             picture = rotate(tone_map(deinterlace(frame), self._needed_size), self._rotation)
+            if self._wall_us and is_turned_away(self._view.hidden, self._wall_us(pts)):
+                (picture,) = VideoRedactor(REDACT_ALL).push(picture)
             yield from self._made(self._redactor.push(picture))
 
     def _made(self, frames: Iterable[VideoFrame]) -> Iterator[EncodedPicture]:

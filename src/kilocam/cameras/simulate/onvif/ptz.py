@@ -13,6 +13,7 @@ from kilocam.cameras.simulate.onvif.messages import (
     SoapRequest,
     write_fields,
 )
+from kilocam.core import format_time, now_us
 
 MAX_PRESETS = 32
 _SPEED = 0.2
@@ -38,12 +39,14 @@ class SimulatedPtz:
         presets: name and position by token.
         obeys_timeout: false for a camera that turns until it gets Stop.
         pans: false for a fixed camera with a zoom lens.
+        tells_position: false for a camera whose status has no position.
     """
 
     def __init__(self, device: SimulatedDevice) -> None:
         self.presets: dict[str, tuple[str, HeadVector]] = {}
         self.obeys_timeout = True
         self.pans = True
+        self.tells_position = True
         self._device = device
         self._position = self._velocity = HeadVector()
         self._since_s = self._until_s = 0.0
@@ -66,6 +69,8 @@ class SimulatedPtz:
             "ContinuousMove": self._move,
             "Stop": lambda _: self._rest_at(self.position),
             "GotoHomePosition": lambda _: self._rest_at(HeadVector()),
+            "GetStatus": self._write_status,
+            "AbsoluteMove": self._move_to,
             "GetPresets": self._write_presets,
             "SetPreset": self._save_preset,
             "GotoPreset": lambda request: self._rest_at(self.presets[self._token(request)][1]),
@@ -116,6 +121,21 @@ class SimulatedPtz:
         seconds = float(timeout[1]) if timeout else _DEFAULT_TIMEOUT_S
         self._until_s += seconds if self.obeys_timeout else float("inf")
         return ""
+
+    def _write_status(self, _request: SoapRequest) -> str:
+        pan, tilt, zoom = self.position
+        axes = f'<tt:PanTilt x="{pan:f}" y="{tilt:f}"/><tt:Zoom x="{zoom:f}"/>'
+        position = f"<tt:Position>{axes}</tt:Position>" if self.tells_position else ""
+        now = write_fields("tt", UtcTime=format_time(now_us()))
+        return f"<tptz:PTZStatus>{position}{now}</tptz:PTZStatus>"
+
+    def _move_to(self, request: SoapRequest) -> str:
+        pan, tilt, zoom = self.position
+        if (pan_tilt := request.find("PanTilt")) is not None:
+            pan, tilt = (float(pan_tilt.get(name, "")) for name in "xy")
+        if (lens := request.find("Zoom")) is not None:
+            zoom = float(lens.get("x", ""))
+        return self._rest_at(HeadVector(pan, tilt, zoom))
 
     def _rest_at(self, position: HeadVector) -> str:
         self._position, self._velocity = position, HeadVector()

@@ -1,0 +1,91 @@
+"""Stores the view history of each camera."""
+
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+
+from kilocam.core import CameraKey
+from kilocam.core.database import TenantDatabase, Transaction
+from kilocam.core.database.named_queries import load_queries
+from kilocam.core.types.turned_away import TimeRanges
+from kilocam.fleet.documents import change_document, list_documents, put_document
+from kilocam.fleet.errors import FleetConflict
+from kilocam.fleet.event_sourcing import fetch_tenant_rows, tenant_transaction
+from kilocam.fleet.views.history import ViewHistory
+
+_SQL = load_queries("kilocam.fleet.views")
+
+
+@dataclass(frozen=True, slots=True)
+class WatchedCameras:
+    """The cameras of a tenant whose position matters now."""
+
+    all: frozenset[str]
+    arriving: frozenset[str]
+    back_us: dict[str, int]
+    """When each camera that visits a preset has to turn back."""
+
+
+class ViewStore:
+    """The view histories of all tenants; methods raise `FleetUnavailable` without the database."""
+
+    def __init__(self, database: TenantDatabase) -> None:
+        self._database = database
+
+    async def load(self, key: CameraKey) -> tuple[ViewHistory, Sequence[int]]:
+        """The history of a camera, and when each of its masks was saved."""
+        async with tenant_transaction(self._database, key.tenant) as transaction:
+            return await _load(transaction, key), await _masks_saved(transaction, key)
+
+    async def change(
+        self, key: CameraKey, edit: Callable[[ViewHistory], ViewHistory]
+    ) -> ViewHistory:
+        """Store the result of `edit`, and return it; simultaneous changes wait for each other."""
+        async with tenant_transaction(self._database, key.tenant) as transaction:
+            if not await list_documents(transaction, key.tenant, ViewHistory, [key.camera]):
+                if edit(empty := ViewHistory(id=key.camera)) == empty:
+                    return empty
+                with suppress(FleetConflict):
+                    await put_document(transaction, key.tenant, empty, replace=False)
+            masks_us = await _masks_saved(transaction, key)
+            return await change_document(
+                transaction,
+                key.tenant,
+                ViewHistory,
+                key.camera,
+                lambda history: edit(history).shortened(masks_us),
+            )
+
+    async def watched(self, tenant: str) -> WatchedCameras:
+        """The cameras that have a mask, are on their way, or have to turn back."""
+        rows = await fetch_tenant_rows(self._database, _SQL["watched"], tenant, ViewHistory.KIND)
+        return WatchedCameras(
+            frozenset(row["camera"] for row in rows),
+            frozenset(row["camera"] for row in rows if row["is_arriving"]),
+            {row["camera"]: row["back_us"] for row in rows if row["back_us"]},
+        )
+
+    async def turned_away(self, tenant: str) -> dict[str, TimeRanges]:
+        """The times at which their masks did not fit, of the cameras that have any."""
+        async with tenant_transaction(self._database, tenant) as transaction:
+            rows = await transaction.fetch(_SQL["away"], tenant, ViewHistory.KIND)
+            keys = [CameraKey(tenant, row["camera"]) for row in rows]
+            found = {key.camera: await load_turned_away(transaction, key) for key in keys}
+        return {camera: times for camera, times in found.items() if times}
+
+
+async def load_turned_away(transaction: Transaction, key: CameraKey) -> TimeRanges:
+    """The times at which the masks of a camera did not fit, read in its tenant's transaction."""
+    history = await _load(transaction, key)
+    if not (history.changes or history.of_site):
+        return ()
+    return history.turned_away(await _masks_saved(transaction, key))
+
+
+async def _load(transaction: Transaction, key: CameraKey) -> ViewHistory:
+    found = await list_documents(transaction, key.tenant, ViewHistory, [key.camera])
+    return found[0] if found else ViewHistory(id=key.camera)
+
+
+async def _masks_saved(transaction: Transaction, key: CameraKey) -> Sequence[int]:
+    return [row["updated_us"] for row in await transaction.fetch(_SQL["masks_saved"], *key)]
