@@ -78,6 +78,8 @@ PROBLEM_KINDS: dict[str, tuple[str, ...]] = {
     "task_failing": (translatable("A background task keeps failing"), _SEE_DETAILS),
     "output_failing": (translatable("An output fails"),
         translatable("Check its receiver. Events wait until it works."), "settings/outputs"),
+    "alerts_paused": (translatable("The alerts of a user are paused"),
+        translatable("Ask the user to sign in again, or remove the user."), "settings/people"),
     "output_stopped": (translatable("An output does not run"),
         translatable("No machine sends its events."), "settings/outputs"),
     "machine_problem": (translatable("A machine needs attention"),
