@@ -49,6 +49,8 @@ PROBLEM_KINDS: dict[str, tuple[str, ...]] = {
     "black": (translatable("Black picture"),
         translatable("Check its lens and its night light, or restart it.")),
     "offline": (translatable("Offline"), translatable("Check its power and its network.")),
+    "camera_id_reused": (translatable("A camera has the id of a removed one"),
+        translatable("It is not recorded. Give it another id in the settings file.")),
     "bad_video": (translatable("Faulty video"), _CHECK_CAMERA),
     "moved": (translatable("Camera moved"),
         translatable("Turn it back, or check its masks and zones.")),

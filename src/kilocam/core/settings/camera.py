@@ -66,6 +66,9 @@ class _CameraBasics(Section):
     weight: Weight = 1.0
     """How often this camera is analysed if the machine is overloaded: `2` means twice as often as
     others. Between 0.1 and 10."""
+    same_camera: bool = False
+    """Continue the removed camera that had this id at another address, with its footage, masks and
+    viewers. Without it, such an id is refused."""
     ignore: Annotated[tuple[IgnoredAreaSettings, ...], Field(max_length=32)] = ()
     """Areas in which objects are not detected, such as `[{polygon = [[0, 0], [0.3, 0], [0.3, 0.5]],
     classes = ["person"]}]`. Corners are fractions of the picture. Without `classes`: all."""
