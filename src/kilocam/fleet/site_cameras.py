@@ -14,6 +14,7 @@ from typing import Any
 from kilocam.core import HOUR_US, SITE_SCHEME, CameraKey, check_id, now_us, url_scheme
 from kilocam.core.database import TenantDatabase
 from kilocam.core.database.named_queries import load_queries
+from kilocam.core.types.turned_away import TimeRanges
 from kilocam.fleet.camera_details import CameraDetails
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest
 from kilocam.fleet.event_sourcing import (
@@ -24,6 +25,7 @@ from kilocam.fleet.event_sourcing import (
 )
 from kilocam.fleet.fleet import Fleet
 from kilocam.fleet.types import CameraChange, CameraInput
+from kilocam.fleet.views.store import ViewStore
 
 _SQL = {**load_queries("kilocam.fleet"), **load_queries("kilocam.fleet", "site_cameras.sql")}
 
@@ -81,6 +83,7 @@ class SiteCameras:
         self._fleet = fleet
         self._site_masks: dict[tuple[str, str], Sequence[Mapping[str, Any]]] = {}
         """Masks and blurs that sites reported last, by tenant and camera."""
+        self._site_turns: dict[tuple[str, str], TimeRanges] = {}
 
     async def sync_cameras(
         self, tenant: str, site: str, cameras: Collection[str], *, actor: str
@@ -130,6 +133,15 @@ class SiteCameras:
         self._site_masks = {
             key: rules for key, rules in self._site_masks.items() if tenant not in (None, key[0])
         }
+        self._site_turns = {k: v for k, v in self._site_turns.items() if k in self._site_masks}
+
+    async def sync_turns(self, tenant: str, camera: str, times: TimeRanges) -> None:
+        """Store the times at which the camera of a site was turned away from its masks."""
+        if self._site_turns.get((tenant, camera)) != times:
+            await ViewStore(self._database).change(
+                CameraKey(tenant, camera), lambda history: history.replace(of_site=times)
+            )
+            self._site_turns[tenant, camera] = times
 
     async def sync_masks(
         self, tenant: str, camera: str, rules: Sequence[Mapping[str, Any]], *, actor: str

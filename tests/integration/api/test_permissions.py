@@ -77,7 +77,8 @@ TABLE = [
         evaluate_state_box"""),
     (PEOPLE, None, "list_event_classes"),
     (GATE_OPERATORS, OPERATORS, """get_controls move_camera stop_camera go_home list_presets
-        save_preset go_to_preset remove_preset"""),
+        save_preset go_to_preset remove_preset confirm_masks"""),
+    (PEOPLE | {"screen"}, VIEWERS, "list_turned_away"),
     (GATE_OPERATORS, None, "list_cases"),
     (PEOPLE, None, "get_export"),
     (PEOPLE, VIEWERS, """list_incidents count_incidents list_incident_events list_incident_days

@@ -12,7 +12,7 @@ ROLE_RANK = {Role.VIEWER: 1, Role.OPERATOR: 2, Role.SERVICE: 2, Role.ADMIN: 3}
 """A role has the permissions of all lower ranks. The role of sites has no rank."""
 LIVE_ENDPOINTS = frozenset({
     "get_plan", "get_snapshot", "get_status", "list_cameras", "list_layouts", "watch_live",
-    "get_streams", "get_still", "list_active_cameras",
+    "get_streams", "get_still", "list_active_cameras", "list_turned_away",
 })  # fmt: skip
 """All that a wall screen may do."""
 NO_CAMERA = "-"

@@ -38,6 +38,7 @@ SENTENCES = {
     "talk": translatable("{who} talked through {camera}."),
     "move_camera": translatable("{who} moved {camera}."),
     "stop_camera": translatable("{who} stopped moving {camera}."),
+    "confirm_masks": translatable("{who} confirmed that the masks of {camera} fit its view."),
     "go_home": translatable("{who} moved {camera} to its home position."),
     "go_to_preset": translatable("{who} moved {camera} to a stored position."),
     "rule_turned_camera": translatable("The alert “{name}” of {who} moved {camera}."),

@@ -7,7 +7,7 @@ refused as `Busy`.
 
 import os
 import threading
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from math import prod
 
@@ -51,6 +51,7 @@ class BrowserTranscoder:
         pool: limits how many cameras are transcoded at once.
         view: how the pictures are altered.
         use: purpose of the sound.
+        wall_us: gives the time of a picture's timestamp, for masks that depend on it.
     """
 
     def __init__(
@@ -59,7 +60,9 @@ class BrowserTranscoder:
         pool: TranscoderPool,
         view: ViewOptions,
         use: AudioUse = AudioUse.PLAYED,
+        wall_us: Callable[[int], int] | None = None,
     ) -> None:
+        self._wall_us = wall_us
         self._tracks, self._video = tracks, tracks.video
         self._pool = pool
         self._view = view.for_footage(tracks.camera_rotation)
@@ -130,6 +133,7 @@ class BrowserTranscoder:
                     self._view,
                     self._pool.decoder,
                     find=self._pool.find,
+                    wall_us=self._wall_us,
                 )
         if self._transcoder is not None:
             if unit.damaged:

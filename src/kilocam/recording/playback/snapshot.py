@@ -2,9 +2,10 @@
 
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from kilocam.core import CameraKey, CameraSession, Piece, format_time
+from kilocam.core.types.turned_away import masks_during
 from kilocam.media.codecs import (
     UNALTERED_VIEW,
     DecodedPicture,
@@ -86,6 +87,7 @@ def _decode(
         )
     except DecodeError:
         raise _no_picture(key, at_us) from None
+    view = replace(view, hidden=masks_during(view.hidden, wanted.wall_us))
     picture = picture.seen(
         view.for_footage(wanted.session.camera_rotation), library.transcoders.find
     )

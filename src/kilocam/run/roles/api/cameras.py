@@ -11,9 +11,11 @@ from kilocam.api.endpoints.camera_setup.camera_setup import (
     CameraSetupEndpoints,
 )
 from kilocam.api.endpoints.cameras.cameras import CameraEndpoints
+from kilocam.api.endpoints.cameras.turned_away import TurnedAwayEndpoints
 from kilocam.api.endpoints.storage import DefaultRetentionEndpoints, RetentionEndpoints
 from kilocam.api.input_checks import parse_input
 from kilocam.cameras.onvif.controls import CameraControls
+from kilocam.cameras.onvif.turns import TurnRecorder
 from kilocam.cameras.setup.csv_import import CsvImporter
 from kilocam.core import CameraKey
 from kilocam.events import CameraFaultStore
@@ -25,6 +27,7 @@ from kilocam.events.retention.store_reports import StoreReport
 from kilocam.fleet import AddressCipher
 from kilocam.fleet.control_leases import ControlLeases
 from kilocam.fleet.reports import ReportReader
+from kilocam.fleet.views.store import ViewStore
 from kilocam.run.roles.api.wiring import ApiWiring
 
 
@@ -55,6 +58,7 @@ def camera_endpoints(wiring: ApiWiring, health: CameraHealthMonitor) -> Sequence
         cameras,
         CameraSetupEndpoints(fleet, prober, storage, installation.footage, wiring.networks),
         CameraDiscoveryEndpoints(fleet),
+        TurnedAwayEndpoints(ViewStore(stores.database), stores.cameras),
         CameraCsvEndpoints(importer),
         retention := RetentionEndpoints(rules, preview, reports, copies),
         DefaultRetentionEndpoints(DefaultRetention(fleet, storage, reports, preview), retention),
@@ -70,6 +74,7 @@ def open_camera_controls(wiring: ApiWiring) -> CameraControls:
         wiring.installation.data.certificate_pins,
         wiring.networks,
         ControlLeases(stores.database),
+        turns=TurnRecorder(ViewStore(stores.database), stores.masks.refresh),
     )
     controls.share = wiring.server.peers.topic(
         "moves", tuple[CameraKey, float | None], controls.follow
