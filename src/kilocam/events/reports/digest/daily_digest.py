@@ -138,6 +138,11 @@ class DigestService:
         """A service whose days are those of another time zone."""
         return DigestService(self._database, zone, self._clock)
 
+    @property
+    def database(self) -> TenantDatabase:
+        """Where the events are."""
+        return self._database
+
     async def erasure_version(self, tenant: str) -> str:
         """A cached digest holds only while this stays the same."""
         return await load_erasure_version(self._database, tenant)
