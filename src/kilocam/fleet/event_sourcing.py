@@ -11,6 +11,7 @@ from typing import Any
 from kilocam.core import ConfigError, database
 from kilocam.core.database import DatabaseConflict, Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
+from kilocam.fleet.camera_rotation import rotate_rules
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, FleetUnavailable, InvalidFleetRequest
 from kilocam.fleet.names.known_names import FACE_SETTINGS_KIND
 from kilocam.fleet.types import FleetEvent
@@ -65,6 +66,13 @@ async def append_event(
     Raises:
         FleetConflict: this version exists already.
     """
+    if kind in (CAMERA_ADDED, CAMERA_CHANGED):  # its rules stay on what they cover
+        camera, rotation = aggregate.partition("/")[2], data.get("options", {}).get("rotation", 0)
+        for name, rule in (await rotate_rules(transaction, tenant, camera, rotation)).items():
+            turned = f"rule/{camera}/{name}"
+            await append_event(
+                transaction, tenant, turned, RULE_PUT, {"definition": rule}, actor=actor
+            )
     if version is None:
         version = 1 + await transaction.fetchval(_SQL["last_version"], tenant, aggregate)
     try:

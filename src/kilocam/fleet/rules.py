@@ -31,6 +31,7 @@ from kilocam.core.types.camera_rules import (
 )
 from kilocam.core.types.object_classes import PACKAGE
 from kilocam.core.types.object_filters import ObjectFilters
+from kilocam.fleet.camera_rotation import add_rotations, load_rotations
 from kilocam.fleet.camera_rows import lock_camera_row
 from kilocam.fleet.documents import Document, DocumentStore
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest, missing_camera
@@ -227,12 +228,18 @@ class CameraRuleStore:
     async def masks(self, tenant: str, camera: str) -> Redactions:
         """The masks and blurs of a camera, also of a removed one."""
         async with tenant_transaction(self._database, tenant) as transaction:
-            return _redactions(camera, await _redaction_rules(transaction, tenant, camera))
+            return await _load_redactions(transaction, tenant, camera)
 
     async def masks_by_camera(self, tenant: str) -> Mapping[str, Redactions]:
         """The masks and blurs of a tenant, by camera."""
-        found = await self._redaction_rules_by_camera(tenant)
-        return {camera: _redactions(camera, rules) for camera, rules in found.items()}
+        async with tenant_transaction(self._database, tenant) as transaction:
+            cameras = [r["camera"] for r in await transaction.fetch(_SQL["masked"], tenant)]
+            return {name: await _load_redactions(transaction, tenant, name) for name in cameras}
+
+    async def rotations(self, tenant: str) -> Mapping[str, int]:
+        """The rotations other than 0 for which rules are stated, also of removed cameras."""
+        async with tenant_transaction(self._database, tenant) as transaction:
+            return await load_rotations(transaction, tenant)
 
     async def mask_rules_by_camera(self, tenant: str) -> Mapping[str, Sequence[Mapping[str, Any]]]:
         """The definitions of these masks and blurs, by camera."""
@@ -330,8 +337,12 @@ def _refuse_declared(camera: Row, name: str) -> None:
         )
 
 
-def _redactions(camera: str, stored: Sequence[StoredRule]) -> Redactions:
-    return tuple(redaction for rule in stored for redaction in _rule_redactions(camera, rule))
+async def _load_redactions(transaction: Transaction, tenant: str, camera: str) -> Redactions:
+    async def read() -> Redactions:
+        stored = await _redaction_rules(transaction, tenant, camera)
+        return tuple(redaction for rule in stored for redaction in _rule_redactions(camera, rule))
+
+    return await add_rotations(transaction, tenant, camera, read)
 
 
 def _rule_redactions(camera: str, stored: StoredRule) -> Redactions:

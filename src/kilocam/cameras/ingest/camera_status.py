@@ -16,6 +16,7 @@ class CameraSpec:
     camera: str
     url: str = field(repr=False)
     transport: Transport = "auto"
+    rotation: int = 0
 
     @property
     def key(self) -> CameraKey:

@@ -345,6 +345,7 @@ class ConnectionManager:
             source=connected.source,
             sdp=connected.sdp,
             tracks=connected.tracks,
+            rotation=camera.spec.rotation,
             quirks=() if connected.running else quirks_of(connected),
         )
         self._sink.open_session(session)
