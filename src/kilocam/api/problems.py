@@ -14,6 +14,7 @@ from starlette.routing import Match
 from kilocam.core import ConfigError, KilocamError, format_time, redact_url_paths, validator_message
 from kilocam.fleet import InvalidField
 from kilocam.fleet.access import Problem, unauthenticated_problem
+from kilocam.recording.log.file_names import DISK_FULL_ERRNOS
 from kilocam.recording.playback import NoFootage
 
 log = logging.getLogger(__name__)
@@ -56,6 +57,10 @@ class ProblemTranslator:
                 return _add_challenge(Problem(status, kind, str(error)))
         if isinstance(error, ConfigError):
             return Problem(422, "invalid", str(error))
+        if isinstance(error, OSError) and error.errno in DISK_FULL_ERRNOS:
+            log.warning("a request failed on a full disk: %s", error)
+            text = "a disk of the server is full, so nothing was saved: free space there"
+            return Problem(507, "disk-full", text)
         log.error("unhandled %s", type(error).__name__, exc_info=error)
         return Problem(500, "internal", "internal error; see the server's log")
 
@@ -122,6 +127,7 @@ def install_error_handlers(app: FastAPI, translator: ProblemTranslator) -> None:
         return problem_response(validation_problem(error.errors()))
 
     app.add_exception_handler(KilocamError, handle_error)
+    app.add_exception_handler(OSError, handle_error)
     app.add_exception_handler(Exception, handle_error)
     app.add_exception_handler(HTTPException, handle_http_error)
     app.add_exception_handler(RequestValidationError, handle_validation_error)
