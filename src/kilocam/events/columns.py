@@ -8,6 +8,7 @@ import re
 from collections.abc import Mapping
 
 from kilocam.core.database.named_queries import load_queries
+from kilocam.core.types.object_classes import KIND_OF, THING_KINDS, VEHICLE, kind_of_label
 from kilocam.events.kinds.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBUTES, EventAttributes
 
 _PLACEHOLDER = re.compile("@name|@parameter")
@@ -29,7 +30,12 @@ def event_fragments() -> dict[str, str]:
         name: _for_each_attribute(name, sql) if _PLACEHOLDER.search(sql) else sql
         for name, sql in fragments.items()
     }
-    return {**repeated, "parameter_after_attributes": f"${_FIRST_PARAMETER + len(ATTRIBUTES)}"}
+    things = sorted(each for each in {*KIND_OF, VEHICLE} if kind_of_label(each) in THING_KINDS)
+    return {
+        **repeated,
+        "parameter_after_attributes": f"${_FIRST_PARAMETER + len(ATTRIBUTES)}",
+        "thing_classes": ", ".join(f"'{each}'" for each in things),
+    }
 
 
 def _for_each_attribute(fragment: str, sql: str) -> str:

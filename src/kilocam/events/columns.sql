@@ -2,7 +2,7 @@
 
 -- name: event_columns
 -- What `event_from_row` reads.
-{{event_content}}, still, zones, changed
+{{event_content}}, still, zones, changed, moves
 
 -- name: event_content
 -- What is compared to find out whether an event has changed.
@@ -12,6 +12,19 @@ id::text as id, start as start_us, ends as end_us, camera, class as label, score
 -- name: event_class
 -- The class from a group of contributions, as `final_label` chooses it.
 (array_agg(label order by label = 'unknown', label in ('vehicle', 'animal'), start desc))[1]
+
+-- name: is_long_contribution
+-- A contribution is a site's copy of a whole event: no window is that long.
+last - first > interval '10 s'
+
+-- name: move_part
+-- A contribution as the function `list_moves` takes it.
+jsonb_build_array(still, (extract(epoch from first) * 1000000)::bigint,
+  (extract(epoch from last) * 1000000)::bigint, case when {{is_long_contribution}} then sights end)
+
+-- name: is_parked_thing
+-- As `is_parked_thing` in `moves.py`. The marks in the id are those of cameras and other systems.
+(still and class in ({{thing_classes}}) and substr(id::text, 15, 9) not in ('8b1c-a5e8', '8b1c-a5ea'))
 
 -- name: label_synonym
 -- A second search word for the class of a contribution, or null.

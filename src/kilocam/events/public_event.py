@@ -288,7 +288,8 @@ def clip_url(event: Event) -> str:
     if event.is_fault and event.label == "offline":  # it begins with the last footage
         from_us, to_us = event.start_us - _LAST_FOOTAGE_US, event.start_us + CLIP_MARGIN_US
     if to_us - from_us > MAX_CLIP_US:
-        from_us = max(from_us, event.best_us - MAX_CLIP_US // 2)
+        best_us = min(event.best_us, event.end_us)  # that of a move can lie in the stay after it
+        from_us = max(from_us, best_us - MAX_CLIP_US // 2)
         to_us = min(to_us, from_us + MAX_CLIP_US)
     span = f"from={format_time(from_us)}&to={format_time(to_us)}"
     return f"/v1/cameras/{quote(event.camera)}/clip.mp4?{span}"

@@ -97,12 +97,15 @@ returning event::text as id;
 -- equals its contribution (see `rebuild_events`).
 with added as (
   {{insert_contributions}}
-  returning event, first, last, camera, label, still, score, box, best, {{attributes}}, text
+  returning event, first, last, camera, label, still, score, box, best, {{attributes}}, text, sights
 ), made as (
   insert into event (tenant, id, start, ends, camera, class, still, score, box, best, {{attributes}},
-    text, words)
+    text, words, moves)
   select $1, event, first, last, camera, label, still, score, box, best, {{attributes}}, text,
-    concat_ws(' ', {{attribute_words}}, label, camera, {{label_synonym}}, nullif(text, ''))
+    concat_ws(' ', {{attribute_words}}, label, camera, {{label_synonym}}, nullif(text, '')),
+    case when {{is_long_contribution}} and label in ({{thing_classes}}) and $2 in ('seen', 'sought')
+      then list_moves(jsonb_build_array({{move_part}}), (extract(epoch from first) * 1000000)::bigint,
+        still, null, pg_current_xact_id()::text::bigint + changes_ahead()) end
   from added
   returning id, start, ends, camera, class, score, box, best, text
 )
@@ -120,15 +123,15 @@ from made order by id;
 -- Deletes events that are about to be rebuilt; they began since a time, or at any time.
 delete from event
 where tenant = $1 and id = any($2::text[]::uuid[]) and start >= coalesce($3, '-infinity'::timestamptz)
-returning {{event_content}}, still, arrived, former_classes;
+returning {{event_content}}, still, arrived, former_classes, moves;
 
 -- name: rebuild_events
 -- Rebuilds events from their contributions: attributes and stillness from the last one, the picture
--- and the text from the best one, zones from rule hits. Captions, the arrival and earlier classes
--- are passed in; an unknown thing that gets a class arrives again. All contributions are after a
--- time, or at any time.
+-- and the text from the best one, zones from rule hits. Captions, the arrival, earlier classes and
+-- earlier moves are passed in; an unknown thing that gets a class arrives again. All contributions
+-- are after a time, or at any time.
 insert into event (tenant, id, start, ends, camera, class, still, score, box, best, {{attributes}},
-  text, description, described_by, words, zones, arrived, former_classes)
+  text, description, described_by, words, zones, arrived, former_classes, moves)
 select tenant, event, min(first), max(last), camera, {{event_class}},
   (array_agg(still order by start desc))[1], max(score),
   (array_agg(box order by label = 'unknown', quality desc, score desc, best))[1],
@@ -145,7 +148,12 @@ select tenant, event, min(first), max(last), camera, {{event_class}},
       then arrived end,
     pg_current_xact_id()::text::bigint + changes_ahead()),
   array_remove(array(select jsonb_array_elements_text($8::jsonb -> contribution.event::text)),
-    {{event_class}})
+    {{event_class}}),
+  case when bool_or(sense in ('seen', 'sought') and (still or {{is_long_contribution}}))
+      and {{event_class}} in ({{thing_classes}})
+    then list_moves(jsonb_agg({{move_part}}) filter (where not still or {{is_long_contribution}}),
+      (extract(epoch from min(first)) * 1000000)::bigint, (array_agg(still order by start desc))[1],
+      $9::jsonb -> contribution.event::text, pg_current_xact_id()::text::bigint + changes_ahead()) end
 from contribution
   left join unnest($3::text[]::uuid[], $4::text[], $5::text[], $7::bigint[])
     as told (id, said, by, arrived) on id = event

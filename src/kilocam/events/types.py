@@ -75,6 +75,14 @@ def is_unknown_thing(label: str, event_id: str) -> bool:
     return label == UNKNOWN and source_of_event(event_id) is EventSource.ANALYSIS
 
 
+@dataclass(frozen=True, slots=True)
+class Move:
+    """A time in which a vehicle, cycle or bag was on its way."""
+
+    start_us: int
+    end_us: int
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Event(EventAttributes):
     """One tracked object, OCR text, utterance, detection of the camera, or fault."""
@@ -107,6 +115,10 @@ class Event(EventAttributes):
     """How its plate matches, if it was found by that."""
     name: str = ""
     """The name for `person_id`; it is added for callers who may see it."""
+    moves: tuple[Move, ...] = ()
+    """Only of a thing that has both moved and stood."""
+    whole: Move | None = None
+    """Start and end of the stored event, if this is a copy with the times of one of its moves."""
 
     def __post_init__(self) -> None:
         # Rows, sites and regions of release 0.3 have the name of a sound only as its text.
@@ -369,6 +381,7 @@ def event_from_row(row: Row) -> Event:
         still=row["still"],
         zones=tuple(row["zones"]),
         changed=ChangeCursor(row["changed"], row["id"]),
+        moves=tuple(Move(start_us, end_us) for start_us, end_us, _ in row["moves"] or ()),
         **decode_attributes(row),
     )
 

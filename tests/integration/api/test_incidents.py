@@ -242,5 +242,5 @@ async def test_cover_is_the_surest_person_or_the_thing_that_moved(api, label, la
     await writer.write(make_result(2, make_contribution(2, 2, label=label, score=0.53)))
     await api.see(YARD)  # waits until lists show all of them
     [card] = (await get(api.admin(), camera="gate"))["items"]
-    assert card["classes"][0]["events"] == 2
+    assert card["classes"][0]["events"] == (2 if label == "person" else 1)
     assert card["pictures"][0]["score"] == pytest.approx(shown)

@@ -35,7 +35,7 @@ from kilocam.ask.types import CameraCoverage, Reply, ReportStep, Step
 from kilocam.ask.wording.event_text import describe_place
 from kilocam.core import DAY_US, MINUTE_US, Span
 from kilocam.core.languages import translate
-from kilocam.events.reports.story.importance import is_parked_thing
+from kilocam.events.moves import is_parked_thing
 from kilocam.events.rules.stays import StayCondition
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.types import Event, EventFilter

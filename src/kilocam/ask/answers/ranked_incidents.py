@@ -14,11 +14,11 @@ from kilocam.ask.wording.event_text import describe_object, describe_scope
 from kilocam.core.languages import translate
 from kilocam.core.types.object_classes import TEXT
 from kilocam.core.units import SECOND_US
+from kilocam.events.moves import is_parked_thing, split_moves, whole_event
 from kilocam.events.reports.digest.daily_digest import Digest
 from kilocam.events.reports.story.facts import NO_PATH, StoryFacts
 from kilocam.events.reports.story.importance import (
     add_paths,
-    is_parked_thing,
     judge_incident,
     list_candidates,
     rank_event,
@@ -56,26 +56,27 @@ async def rank_incidents(
 ) -> list[SummaryLine]:
     """The most important first. If not all events were read, the digests add their top."""
     from_us, zones = found.from_us or 0, {*found.plan.zones}
-    top = {each.event.id: each for digest in digests for each in digest.top}
+    top = [each for digest in digests for each in digest.top]
     added = [
         event
-        for event in (each.event for each in top.values() if not found.has_all)
+        for event in (each.event for each in top if not found.has_all)
         if is_wanted(found.plan, event.label) and (not zones or zones & {*event.zones})
     ]
     events = {
-        each.id: SearchMatch(event=each, score=0, matched=frozenset())
-        for each in (*added, *found.events)
+        (each.id, each.start_us): SearchMatch(event=each, score=0, matched=frozenset())
+        for event in (*added, *found.events)
+        for each in split_moves(event)
         if from_us <= each.end_us and each.start_us < found.to_us and each.label != TEXT
     }
     stories = [_collect_facts(each.events) for each in group_incidents([*events.values()])]
-    paths = {id_: each.path for id_, each in top.items()}
+    paths = {each.event.id: each.path for each in top}
 
     def rank(facts: StoryFacts) -> tuple[int, ...]:
         points = judge_incident(add_paths(facts, paths), finder.zone).points
         return -points, *rank_event(facts.events[0], NO_PATH, finder.zone)[1:]
 
     wanted = [event for each in sorted(stories, key=rank) for event in list_candidates(each)]
-    paths |= await finder.data.paths(wanted[:_MAX_PATHS])
+    paths |= await finder.data.paths([*map(whole_event, wanted[:_MAX_PATHS])])
     return [
         SummaryLine(each, tell_story(each, finder.now_us), judge_incident(each, finder.zone))
         for each in (add_paths(facts, paths) for facts in sorted(stories, key=rank))

@@ -56,6 +56,8 @@ from kilocam.events.weak_classes import sure_label
 _SHOWN = 5
 """Items of each section, at most."""
 _MAX_LINES = 12
+_MIN_ROUTINE = 4
+"""Fewer similar incidents of a camera each get their line."""
 
 
 async def summarise(finder: EventFinder, plan: QuestionPlan) -> Reply:
@@ -90,9 +92,9 @@ async def summarise(finder: EventFinder, plan: QuestionPlan) -> Reply:
         await _find_gaps(finder, found, wanted),
     ]
     sections = tuple(each for each in parts if each and each.text)
-    cited = {event.id: event for each in sections for event in each.events}
+    cited = {(e.id, e.start_us): e for each in sections for e in each.events}
     untold = [each for each in found.events if each.is_unknown_thing or each.label == TEXT]
-    cited |= {each.id: each for each in untold[:_SHOWN]}
+    cited |= {(each.id, each.start_us): each for each in untold[:_SHOWN]}
     reply = finder.make_reply(found, "\n".join(each.text for each in sections), ())
     if not lead and (
         unusual := next((e for e in sections if e.kind == "unusual" and e.events), None)
@@ -110,12 +112,16 @@ async def summarise(finder: EventFinder, plan: QuestionPlan) -> Reply:
 def _fold_routine(
     plan: QuestionPlan, ranked: Sequence[SummaryLine], lead_count: int
 ) -> tuple[list[SummaryLine], list[SummaryLine]]:
-    """Divide the rest into lines and routine. What repeats camera, class and title is routine."""
+    """Divide the rest into lines and routine. Routine often repeats camera, class and title."""
     listed, routine, seen = list[SummaryLine](), list[SummaryLine](), set[tuple[str, str, str]]()
-    for at, each in enumerate(ranked):
-        label = sure_label(each.event)
-        key = each.event.camera, label, split_description(each.event.description)[0]
-        is_news = label and label != SPEECH and key not in seen and not plan.unusual
+    keys = [
+        (event.camera, sure_label(event), split_description(event.description)[0])
+        for event in (each.event for each in ranked)
+    ]
+    counts = Counter(keys)
+    for at, (each, key) in enumerate(zip(ranked, keys, strict=True)):
+        label, is_repeated = key[1], key in seen and counts[key] >= _MIN_ROUTINE
+        is_news = label and label != SPEECH and not is_repeated and not plan.unusual
         is_listed = (each.importance.is_important or is_news) and len(listed) < _MAX_LINES
         seen.add(key)
         if at >= lead_count:

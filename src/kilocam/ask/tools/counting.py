@@ -31,7 +31,7 @@ from kilocam.ask.wording.event_text import describe_matches, name_class
 from kilocam.core import DAY_US, Span
 from kilocam.core.languages import capitalise
 from kilocam.core.types.object_classes import TEXT
-from kilocam.events.reports.story.importance import is_parked_thing
+from kilocam.events.moves import is_parked_thing
 from kilocam.events.search.clock_times import local_time_us
 
 _DEFAULT_DAYS = 7

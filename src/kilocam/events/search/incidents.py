@@ -1,15 +1,19 @@
-"""Incidents, for search and Review: events of one camera less than a minute apart."""
+"""Incidents, for search and Review: events of one camera less than a minute apart.
+
+Only what moves makes them: a parked thing is alone, and one that has moved counts while it did.
+"""
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from itertools import groupby
 
+from kilocam.events.moves import has_only_stood
 from kilocam.events.types import Event, SearchMatch
 
 QUIET_US = 60_000_000
 STEP_US = 600_000_000
 """Activity that has lasted this long is cut at each multiple of it on the clock. So the bounds of
-an incident depend only on the events nearby. An event that lasts longer, such as a parked car,
+an incident depend only on the events nearby. An event that lasts longer, such as a guard who sits,
 counts only at one moment."""
 CONTEXT_US = 2 * STEP_US + QUIET_US
 """Events within this time around the start of a step decide the incidents that end in the step."""
@@ -42,12 +46,15 @@ def group_incidents(found: Sequence[SearchMatch]) -> tuple[Incident, ...]:
     rank = {each.event.id: n for n, each in enumerate(found)}
     score = {each.event.id: each.score for each in found}
     events = sorted((each.event for each in found), key=lambda each: (each.camera, _span(each)))
+    moving = (each for each in events if not has_only_stood(each))
+    groups = [[each] for each in events if has_only_stood(each)]
+    for _, camera_events in groupby(moving, key=lambda each: each.camera):
+        groups += split_incidents(camera_events, _span)
     incidents = [
         Incident(
             events=tuple(group), best=min(group, key=lambda each: (-score[each.id], rank[each.id]))
         )
-        for _, camera_events in groupby(events, key=lambda each: each.camera)
-        for group in split_incidents(camera_events, _span)
+        for group in groups
     ]
     return tuple(sorted(incidents, key=lambda each: min(rank[event.id] for event in each.events)))
 
@@ -74,6 +81,12 @@ def split_incidents[Item](
 def _span(event: Event) -> tuple[int, int]:
     if event.state_box:  # only its change is activity
         return event.start_us, event.start_us
+    if event.moves:
+        move = event if event.whole else event.moves[0]
+        return (
+            move.start_us,
+            move.start_us if move.end_us - move.start_us > STEP_US else move.end_us,
+        )
     if event.end_us - event.start_us > STEP_US:
         return event.best_us, event.best_us
     return event.start_us, event.end_us

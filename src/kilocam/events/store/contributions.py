@@ -13,7 +13,7 @@ from enum import StrEnum
 from kilocam.core import CameraKey, Window, group_values
 from kilocam.core.database import Row, Transaction
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.object_classes import KIND_OF, THING_KINDS, label_precision
+from kilocam.core.types.object_classes import KIND_OF, THING_KINDS, kind_of_label, label_precision
 from kilocam.events.columns import encode_attributes, load_event_queries
 from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 from kilocam.events.partitions import earliest_row_us
@@ -180,8 +180,9 @@ async def _rebuild_events(
         return []
     captions = ([row[name] for row in before] for name in ("id", "description", "described_by"))
     arrivals = [row["arrived"] for row in before]
+    earlier = arrivals, _classes(before), _moves(before)
     after = await transaction.fetch(
-        _SQL["rebuild_events"], tenant, events, *captions, since_us, arrivals, _classes(before)
+        _SQL["rebuild_events"], tenant, events, *captions, since_us, *earlier
     )
     left = {row["id"] for row in after}
     if gone := [row for row in before if row["id"] not in left]:
@@ -214,6 +215,15 @@ async def _withdraw(transaction: Transaction, tenant: str, gone: Sequence[Row]) 
 def _classes(events: Sequence[Row]) -> dict[str, list[str]]:
     """By id: all classes that an event has had; the present one is the last."""
     return {row["id"]: [*row["former_classes"], row["label"]] for row in events}
+
+
+def _moves(events: Sequence[Row]) -> dict[str, list[list[int]]]:
+    """By id: the moves that Review has shown. An event that has not stood yet is one move."""
+    return {
+        row["id"]: row["moves"] or [[row["start_us"], row["end_us"], row["arrived"]]]
+        for row in events
+        if kind_of_label(row["label"]) in THING_KINDS and (row["moves"] or not row["still"])
+    }
 
 
 async def publish_changes(

@@ -5,6 +5,7 @@ from dataclasses import replace
 from tests.unit.events.search.test_hybrid import made_event
 
 from kilocam.events import Incident, SearchMatch, group_incidents
+from kilocam.events.types import Move
 
 MINUTE = 60_000_000
 
@@ -47,7 +48,17 @@ def test_incident_has_a_maximum_length() -> None:
     assert _numbers(made) == [[0, 1, 2, 3], [4, 5, 6], [7]]
 
 
-def test_parked_car_does_not_join_incidents() -> None:
+def test_parked_cars_join_no_incident() -> None:
+    found = _found((0, 9, "gate"), (1, 2, "gate"), (4, 5, "gate"), (4, 8, "gate"), (8, 9, "gate"))
+    for number, moves in ((0, ()), (3, (Move(4 * MINUTE, 5 * MINUTE),))):
+        car = replace(found[number].event, label="car", still=True, moves=moves)
+        found[number] = replace(found[number], event=car)
+    made = group_incidents(found)
+    assert _numbers(made) == [[0], [1], [2, 3], [4]]
+    assert (made[1].start_us, made[2].end_us) == (1 * MINUTE, 5 * MINUTE)
+
+
+def test_long_event_does_not_join_incidents() -> None:
     parked = _found((0, 900, "gate"), (1, 2, "gate"), (500, 501, "gate"))
     assert _numbers(group_incidents(parked)) == [[0, 1], [2]]
     assert group_incidents([]) == ()

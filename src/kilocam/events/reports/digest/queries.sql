@@ -44,6 +44,7 @@ from unnest($2::text[], $3::text[], $4::timestamptz[], $5::timestamptz[]) with o
 -- name: may_matter
 -- Up to $5 events of each camera ($2) that began from $3 until $4, without the classes $6. Those come
 -- first that importance is likely to favour: night lasts until $7 and from $8, and $9 are alarming.
+-- The things follow that were parked since an earlier day, and have moved.
 with alerted as materialized (
   select event from notification where tenant = $1 and at >= $3 and at < $4
   union select event::text from alert where tenant = $1 and start >= $3 and start < $4
@@ -55,10 +56,16 @@ select e.* from unnest($2::text[]) asked (of_camera), lateral (
         else (start < $7 or start >= $8)::int + (ends - start >= interval '10 s')::int end as signs
   from event
   where tenant = $1 and camera = of_camera and start >= $3 and start < $4 and class <> all($6::text[])
-    and {{is_activity}} and (class = 'person' or not still)
+    and {{is_activity}} and (class = 'person' or not still or moves is not null)
   order by signs desc, class = 'person' desc, description <> '' desc, ends - start desc, score desc
   limit $5
-) e;
+) e
+union all (
+  select {{event_columns}}, 0 from event
+  where tenant = $1 and camera = any($2) and moves is not null and start < $3 and ends >= $3
+    and (moves->(-1)->>0)::bigint >= extract(epoch from $3::timestamptz) * 1000000
+  order by score desc limit $5
+);
 
 -- name: claim
 -- Claims the sending of a day's digest; returns a row unless it was sent or another process has the

@@ -1,36 +1,39 @@
 -- name: newest_steps
 -- The steps of $13 microseconds that hold the newest $12 events of some cameras before a position.
 -- No event changed before it arrived, so the index of changes ($14) finds few late ones among many.
-select camera, min(start) as first_us, max(start) as last_us, count(*) as events from (
-  select camera, start from event e
-  where {{selected}} and e.changed >= $14
-    and case when cardinality($9::text[]) = 1 then camera = $9[1] else camera = any($9) end
-    and start <= $10 and (start <> $10 or camera collate "C" < $11)
-  order by start desc, camera collate "C" desc limit $12
+select camera, min(began) as first_us, max(began) as last_us, count(*) as events from (
+  select * from (
+    (select camera, began from {{plain_activity}} and {{before_position}}
+      order by began desc, camera collate "C" desc limit $12)
+    union all
+    select camera, began from {{move_activity}} and {{before_position}}
+  ) activities
+  order by began desc, camera collate "C" desc limit $12
 ) newest
-group by camera, date_bin($13::bigint * interval '1 microsecond', start, 'epoch');
+group by camera, date_bin($13::bigint * interval '1 microsecond', began, 'epoch');
 
 -- name: minutes
 -- Events that begin in one minute of the clock are always in one incident, so they come as one row.
-select camera, seen_by is not null as is_seen, min(start) as start_us, max(start) as last_us,
+select camera, seen_by is not null as is_seen, min(began) as start_us, max(began) as last_us,
   max(over) as end_us, array_agg(distinct class) as labels
 from {{in_ranges}}
 where not $13 or seen_by is null
-group by camera, is_seen, date_bin('1 minute', start, 'epoch') order by camera, is_seen, start_us;
+group by camera, is_seen, date_bin('1 minute', began, 'epoch') order by camera, is_seen, start_us;
 
 -- name: tallies
 -- For each range and class of the seen or unseen ($13) events: their number, the most at one time,
 -- and the best. A camera's own detections (see `core.ids`) may show the same objects again.
--- What passes is better than what is parked, but of people the surest is the best, also at rest.
--- A described event stays the best. The columns `moved_*` leave out parked things.
+-- What passes is better than what rests, but of people the surest is the best, also at rest.
+-- A described event stays the best. The columns `moved_*` leave out animals that rest.
 -- Further rows without a rank have the last event of each sound, state and face, and the longest stay.
 with found as materialized (
-  select number, id, class, start, ends, zones, seen_by, substr(id::text, 15, 9) as source, clarity,
-    class = 'person' or not still as has_moved, described_by <> '' as is_described,
+  select number, id, class, start, began, ended, is_again, zones, seen_by, clarity,
+    substr(id::text, 15, 9) as source,
+    class = 'person' or not still or moves is not null as has_moved, described_by <> '' as is_described,
     concat(sound, state_box, state, nullif(face, 'not_seen'), person_id) as recognised,
     case when (box->>2)::float8 >= 1 and (box->>3)::float8 >= 1 then 0
-      else 4 * (over = ends)::int + 2 * (class = 'person')::int + (not still)::int
-        + clarity end as rank
+      else 4 * (over = ended)::int + 2 * (class = 'person')::int
+        + (not still or moves is not null)::int + clarity end as rank
   from {{in_ranges}}, lateral (select power(score, 4) * sqrt(abs((box->>3)::float8)) as clarity) c
   where (seen_by is not null) = ($13::bool[])[number]
 ), peaks as (
@@ -40,39 +43,45 @@ with found as materialized (
   from (
     select number, class, has_moved, at, sum(step) over so_far as present,
       sum(step * has_moved::int) over so_far as moving
-    from found, lateral (values (start, 1), (greatest(ends, start + interval '1 microsecond'), -1)) edge (at, step)
+    from found, lateral (values (began, 1), (greatest(ended, began + interval '1 microsecond'), -1)) edge (at, step)
     window so_far as (partition by number, class, source = '8b1c-a5e8' order by at, step)
   ) running group by number, class
 ), zoned as (
   select number, array_agg(distinct zone) as zones from found, unnest(zones) zone group by number
 ), best as (
-  select distinct on (number, class) number, class, id, start, seen_by,
-    max(rank) over of_class as rank, count(*) over of_class as events
+  select distinct on (number, class) number, class, id, start, began, seen_by,
+    max(rank) over of_class as rank, count(*) filter (where not is_again) over of_class as events
   from found window of_class as (partition by number, class)
   order by number, class, is_described desc,
     case when class = 'person' and found.rank > 0 then clarity else found.rank end desc, id
 ), chosen as (
   select * from best union all (
-    select distinct on (number, class, recognised) number, class, id, start, seen_by, null::float8, 0
+    select distinct on (number, class, recognised) number, class, id, start, began, seen_by,
+      null::float8, 0
     from found where recognised <> '' order by number, class, recognised, start desc
   ) union all (
-    select distinct on (number) number, class, id, start, seen_by, null::float8, 0
-    from found where class = 'person' order by number, ends - start desc, id
+    select distinct on (number) number, class, id, start, began, seen_by, null::float8, 0
+    from found where class = 'person' order by number, ended - began desc, id
   )
 )
 select number, rank, seen_by, events, at_once, moved_at_once, moved_events, moved_from_us, moved_to_us,
-  coalesce(zoned.zones, '{}') as all_zones, shown.*
+  began as began_us, coalesce(zoned.zones, '{}') as all_zones, shown.*
 from chosen join peaks using (number, class) left join zoned using (number)
   cross join lateral (
     select {{event_columns}} from event
     where tenant = $1 and event.id = chosen.id and event.start = chosen.start
-      and event.start >= $2 and event.start < $3 limit 1
+      and event.start >= $2 and event.start < $3
+    union all
+    select {{event_columns}} from event
+    where chosen.start < $2 and tenant = $1 and event.id = chosen.id and event.start = chosen.start
+      and event.start < $2
+    limit 1
   ) shown;
 
 -- name: events_of_ranges
 -- A page of the seen or unseen ($13) events, in order of time.
-select {{event_columns}} from {{in_ranges}}
-where (seen_by is not null) = $13 order by start, e.id offset $14 limit $15;
+select {{event_columns}}, began as began_us from {{in_ranges}}
+where (seen_by is not null) = $13 and not is_again order by began, e.id offset $14 limit $15;
 
 -- name: stored_classes
 -- The classes of a time, with one step in the index for each.
@@ -110,23 +119,26 @@ group by camera, start;
 -- name: put_event_marks
 -- Adds one mark for each event.
 insert into seen_mark (tenant, id, camera, start, ends, event, as_of, seen, whole, actor)
-select tenant, $5::text::uuid, camera, start, start + interval '1 microsecond', id,
+select tenant, $5::text::uuid, camera, start, began + interval '1 microsecond', id,
   pg_current_xact_id()::text::bigint + changes_ahead(), $6::bool, false, $7::text
-from event e where {{named}};
+from {{last_activity}} where {{named}};
 
 -- name: seen_events
 -- Who has seen each of some events.
-select id::text as id, {{seen_by}} as seen_by from event e where {{named}};
+select id::text as id, {{seen_by}} as seen_by from {{last_activity}} where {{named}};
 
 -- name: starts
--- The camera and the start of some events.
-select id::text as id, camera, start as start_us from event e where {{named}};
+-- The camera and the start of the first activity of some events.
+select id::text as id, camera,
+  coalesce((moves->0->>0)::bigint, (extract(epoch from start) * 1000000)::bigint) as start_us
+from event e where {{named}};
 
 -- name: undescribed
 -- One start for each camera and minute, among the last $4 changes since the transaction $2. They are of
 -- moving objects ($3) that no model has described. People come first, and $5 at most.
 select camera, min(start) as start_us from (
-  select camera, start, class, still, described_by from event
+  select camera, began as start, class, still and moves is null as still, described_by
+  from {{last_activity}}
   where tenant = $1 and changed >= $2 order by changed desc limit $4
 ) e
 where described_by = '' and class = any($3::text[]) and class <> 'unknown' and (class = 'person' or not still)

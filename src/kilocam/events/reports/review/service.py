@@ -9,6 +9,7 @@ from kilocam.core.cache import Cache
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.events.columns import load_event_queries
+from kilocam.events.moves import move_at
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.reports.review.incident_scan import (
     EarlierScan,
@@ -75,6 +76,7 @@ class ReviewService:
         ):
             return None
         cameras = {event.camera, *selection.neighbours.get(event.camera, ())} & selection.cameras
+        event = move_at(event, event.start_us)
         at_us = event.start_us
         ranges = [CameraRange(each, at_us - STEP_US, at_us + STEP_US) for each in cameras]
         async with custom_plan_transaction(self._database, selection.tenant) as transaction:
@@ -176,7 +178,7 @@ class ReviewService:
             rows = await fetch_in_ranges(
                 transaction, "events_of_ranges", selection, ranges, seen, page.start, len(page)
             )
-        return [event_from_row(row) for row in rows]
+        return [_read_event(row) for row in rows]
 
     async def faults(self, selection: Selection) -> list[tuple[str, CameraRange]]:
         """Label and time of the faults during which a camera showed nothing, the longest first."""
@@ -272,6 +274,11 @@ class ReviewService:
             await transaction.execute(SQL["drop_marks"], tenant, id_, actor)
 
 
+def _read_event(row: Row) -> Event:
+    """A thing that has also stood gets the times of its move in this incident."""
+    return move_at(event_from_row(row), row["began_us"])
+
+
 def _holds(part: IncidentPart, event: Event) -> bool:
     return part.includes(event.camera, event.start_us) and event.label in part.labels
 
@@ -299,8 +306,8 @@ def _story(rows: Sequence[Row], main: Event | None) -> StoryFacts:
     """It is about `main`, or else about people, or else about what has moved."""
     ranked = _by_rank(rows)
     best = {(main.camera, main.label): main} if main else {}
-    recognised = tuple(event_from_row(row) for row in rows if row["rank"] is None)
-    found = *map(event_from_row, ranked), *recognised
+    recognised = tuple(_read_event(row) for row in rows if row["rank"] is None)
+    found = *map(_read_event, ranked), *recognised
     for event in sorted(found, key=lambda each: (rank_subject(each), not each.described_by)):
         best.setdefault((event.camera, event.label), event)
     first, *_ = events = tuple(best.values())
@@ -336,6 +343,6 @@ def _card(parts: Sequence[IncidentPart], rows: Sequence[Row]) -> IncidentCard:
             for label, of_label in by_label.items()
         ),
         zones=tuple(sorted({zone for row in rows for zone in row["all_zones"]})),
-        pictures=tuple(map(event_from_row, best.values())),
+        pictures=tuple(map(_read_event, best.values())),
         seen_by=rows[0]["seen_by"] or "",
     )

@@ -10,6 +10,7 @@ from kilocam.core.types.geometry import Box
 from kilocam.core.types.object_classes import KINDS, VEHICLE
 from kilocam.events.kinds.event_attributes import FACE_KNOWN, FACE_STRANGER
 from kilocam.events.kinds.sounds import ALARMING_SOUNDS
+from kilocam.events.moves import sets_off, stops, whole_event
 from kilocam.events.search.ranking import fetch_events
 from kilocam.events.transactions import event_transaction, use_custom_plans
 from kilocam.events.types import Event
@@ -20,6 +21,8 @@ _SQL = load_queries("kilocam.events.reports.story")
 
 _MAX_HITS = 3
 _MAX_RECOGNISED = 5
+_HIT_MARGIN_US = 10_000_000
+"""A thing can cross a line before it has clearly moved."""
 _NEAR_EDGE = 0.12
 """Pictures are analysed up to 2 s apart, so an object is seldom seen on the edge itself."""
 _MIN_MOVE = 0.1
@@ -133,8 +136,8 @@ class PathStore:
 async def load_paths(
     transaction: Transaction, tenant: str, events: Sequence[Event]
 ) -> dict[str, ObjectPath]:
-    """The paths of events by id; it takes three queries at most."""
-    by_id = {each.id: each for each in events}
+    """The paths of events by id, over all their moves; it takes three queries at most."""
+    by_id = {each.id: whole_event(each) for each in events}
     if not by_id:
         return {}
     wanted = ((e.id, e.camera, e.start_us, e.end_us) for e in by_id.values())
@@ -161,6 +164,20 @@ async def load_paths(
         id_ = (facts := dict(row)).pop("event")
         paths[id_] = replace(paths[id_], surroundings=Surroundings(**facts))
     return paths
+
+
+def cut_path(path: ObjectPath, event: Event) -> ObjectPath:
+    """The part of a whole event's path that belongs to the move whose times `event` has."""
+    if event.whole is None:
+        return path
+    from_us = event.start_us - _HIT_MARGIN_US
+    return replace(
+        path,
+        first_edge="" if sets_off(event) else path.first_edge,
+        last_edge="" if stops(event) else path.last_edge,
+        hits=tuple(each for each in path.hits if from_us <= each.at_us <= event.end_us),
+        heading=path.heading if len(event.moves) == 1 else "",
+    )
 
 
 def _path(event: Event, row: Row, hits: Sequence[PathHit]) -> ObjectPath:

@@ -9,11 +9,17 @@ from dataclasses import dataclass, replace
 from datetime import datetime, tzinfo
 
 from kilocam.core.languages import translatable, translate
-from kilocam.core.types.object_classes import THING_KINDS, kind_of_label
 from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.event_attributes import FACE_KNOWN, FACE_STRANGER, TAKEN
 from kilocam.events.kinds.sounds import ALARMING_SOUNDS
-from kilocam.events.reports.story.facts import NO_PATH, EventWithPath, ObjectPath, StoryFacts
+from kilocam.events.moves import is_parked_thing
+from kilocam.events.reports.story.facts import (
+    NO_PATH,
+    EventWithPath,
+    ObjectPath,
+    StoryFacts,
+    cut_path,
+)
 from kilocam.events.types import Event
 from kilocam.events.weak_classes import sure_label
 
@@ -95,7 +101,10 @@ def list_candidates(facts: StoryFacts) -> list[Event]:
 
 def add_paths(facts: StoryFacts, paths: Mapping[str, ObjectPath]) -> StoryFacts:
     """Complete some facts with the paths of their candidates."""
-    found = {e.id: EventWithPath(e, paths.get(e.id, NO_PATH)) for e in list_candidates(facts)}
+    found = {
+        each.id: EventWithPath(each, cut_path(paths.get(each.id, NO_PATH), each))
+        for each in list_candidates(facts)
+    }
     return replace(facts, path=found[facts.events[0].id].path, candidates=tuple(found.values()))
 
 
@@ -110,11 +119,6 @@ def rank_subject(event: Event) -> tuple[bool, ...]:
     label = "" if is_parked_thing(event) else sure_label(event)
     is_object = bool(label) and event.shows_object
     return label != "person", not is_object, label != event.label, not event.shows_object
-
-
-def is_parked_thing(event: Event) -> bool:
-    """Whether it is a vehicle, cycle or bag that stood still in the end."""
-    return event.still and kind_of_label(event.label) in THING_KINDS
 
 
 def _find_reasons(event: Event, path: ObjectPath, zone: tzinfo) -> Iterator[str]:

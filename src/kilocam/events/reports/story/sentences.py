@@ -17,9 +17,10 @@ from kilocam.core.languages.formats import format_length, quote
 from kilocam.core.types.object_classes import SPEECH, UNKNOWN
 from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.event_attributes import DELIVERED, FACE_STRANGER
+from kilocam.events.moves import has_only_stood, is_parked_thing, sets_off, stops
 from kilocam.events.public_event import describe_plate
 from kilocam.events.reports.story.facts import NO_PATH, ObjectPath, StoryFacts
-from kilocam.events.reports.story.importance import is_parked_thing, rank_subject
+from kilocam.events.reports.story.importance import rank_subject
 from kilocam.events.search.query_parser import class_noun
 from kilocam.events.types import Event
 from kilocam.events.weak_classes import sure_label
@@ -114,8 +115,8 @@ def list_subjects(facts: StoryFacts) -> tuple[str, ...]:
 
 
 def is_scenery(event: Event, path: ObjectPath) -> bool:
-    """Whether it is a thing that has only stood there."""
-    return is_parked_thing(event) and not (path.heading or path.hits)
+    """Whether it is a thing that has only stood there, in a zone or not."""
+    return has_only_stood(event) and not (path.heading or any(e.kind != "zone" for e in path.hits))
 
 
 def _tell_main(facts: StoryFacts, now_us: int) -> Iterator[list[StoryClause]]:
@@ -125,6 +126,8 @@ def _tell_main(facts: StoryFacts, now_us: int) -> Iterator[list[StoryClause]]:
         return
     is_gone, label = now_us - main.end_us > _GONE_US, sure_label(main)
     way = [(translate(_ARRIVALS[e]), main.start_us) for e in _ARRIVALS if e == path.first_edge]
+    if sets_off(main):
+        way.append((translate("set off"), main.start_us))
     way += [
         (translate(words, rule=quote(hit.title)), hit.at_us)
         for hit in path.hits
@@ -133,17 +136,26 @@ def _tell_main(facts: StoryFacts, now_us: int) -> Iterator[list[StoryClause]]:
     if is_gone and path.last_edge in _DEPARTURES:
         end = [(translate(_DEPARTURES[path.last_edge]), main.end_us)]
     else:
-        end = [(translate(_HEADINGS[e]), main.best_us) for e in _HEADINGS if e == path.heading]
-    subject = name_subject(facts)
+        end = [
+            (translate(_HEADINGS[e]), _best_moment(main)) for e in _HEADINGS if e == path.heading
+        ]
+    if stops(main):
+        end.append((translate("stopped"), main.end_us))
+    subject, best_us = name_subject(facts), _best_moment(main)
     if label and main.label in facts.several:
         length = format_length(max(facts.length_us, main.end_us - main.start_us), zeros=False)
         text = translate("{things} were in view for {length}", things=subject, length=length)
-        yield [StoryClause(text, main, main.best_us)]
+        yield [StoryClause(text, main, best_us)]
         subject = translate("one of the {things}", things=_noun(label, 2))
-    else:
-        way.append((_tell_stay(main, is_gone=is_gone), main.best_us))
+    elif not (sets_off(main) or stops(main)):
+        way.append((_tell_stay(main, is_gone=is_gone), best_us))
     if clauses := [StoryClause(text, main, at_us) for text, at_us in (*way, *end)]:
         yield _join([replace(clauses[0], text=f"{subject} {clauses[0].text}"), *clauses[1:]])
+
+
+def _best_moment(event: Event) -> int:
+    """The best picture of a thing can be of the time in which it was parked."""
+    return event.best_us if event.start_us <= event.best_us <= event.end_us else event.start_us
 
 
 def _tell_stay(event: Event, *, is_gone: bool) -> str:
@@ -169,7 +181,7 @@ def _tell_others(facts: StoryFacts, name_camera: Callable[[str], str]) -> list[S
         if each.camera != main.camera:
             text = translate("{what} at {camera}", what=text, camera=name_camera(each.camera))
         text = text if clauses else translate("also seen: {what}", what=text)
-        clauses.append(StoryClause(text, each, each.best_us))
+        clauses.append(StoryClause(text, each, _best_moment(each)))
     return clauses[:_MAX_OTHERS]
 
 

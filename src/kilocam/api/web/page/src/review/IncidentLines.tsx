@@ -10,7 +10,7 @@ export function IncidentLines({ lines, lang, opensFirst }: { lines: IncidentLine
     <div class="event-cards incidents" lang={lang}>
       {lines.map(({ event, description, ...told }, at) => (
         <EventCard
-          key={event.id}
+          key={event.id + event.start}
           event={event}
           incident={{ ...told, description: description ?? (at ? null : opened?.description) }}
           title={told.story[0]?.text.replace(/[.,;]$/, "")}

@@ -1,0 +1,57 @@
+"""The moves of vehicles, cycles and bags. One event can hold an arrival, a stay and a departure."""
+
+from dataclasses import replace
+
+from kilocam.core.ids import EventSource
+from kilocam.core.types.object_classes import THING_KINDS, kind_of_label
+from kilocam.core.units import SECOND_US
+from kilocam.events.types import Event, Move
+
+_UNDECIDED_US = 10 * SECOND_US
+"""A new thing can count as parked for this time, until it has clearly moved."""
+
+
+def is_parked_thing(event: Event) -> bool:
+    """Whether it is a vehicle, cycle or bag that stood still in the end."""
+    is_tracked = (
+        event.source is EventSource.ANALYSIS
+    )  # a camera's detection is `still` while it lasts
+    return event.still and is_tracked and kind_of_label(event.label) in THING_KINDS
+
+
+def has_only_stood(event: Event) -> bool:
+    """Whether it is a parked thing that was never seen to move."""
+    return is_parked_thing(event) and not event.moves
+
+
+def split_moves(event: Event) -> list[Event]:
+    """A copy of an event for each of its moves, with the times of that move; or else the event."""
+    if event.whole or not event.moves:
+        return [event]
+    whole = Move(event.start_us, event.end_us)
+    return [
+        replace(event, start_us=each.start_us, end_us=each.end_us, still=False, whole=whole)
+        for each in event.moves
+    ]
+
+
+def move_at(event: Event, at_us: int) -> Event:
+    """The copy of `split_moves` that begins nearest to a time."""
+    return min(split_moves(event), key=lambda each: abs(each.start_us - at_us))
+
+
+def whole_event(event: Event) -> Event:
+    """A copy of `split_moves` with the times under which it is stored."""
+    if event.whole is None:
+        return event
+    return replace(event, start_us=event.whole.start_us, end_us=event.whole.end_us, whole=None)
+
+
+def sets_off(event: Event) -> bool:
+    """Whether it is a copy of `split_moves` whose thing was parked before."""
+    return event.whole is not None and event.start_us > event.whole.start_us + _UNDECIDED_US
+
+
+def stops(event: Event) -> bool:
+    """Whether it is a copy of `split_moves` whose thing was parked afterwards."""
+    return event.whole is not None and event.end_us < event.whole.end_us
