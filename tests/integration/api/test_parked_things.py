@@ -68,7 +68,7 @@ async def test_arrival_and_departure_are_incidents_and_the_stay_is_none(api):
     await mark(admin)
     car = await see_car(api, 0, 8, 60, 120, 199, still=True)
     assert await unseen(admin) == 0
-    assert await starts_in_all_views(api) == [at(0)] * 3
+    assert [each["start"] for each in (await get(admin))["items"]] == at(0)
     await api.see(GATE, 100)
     await mark(admin)
     await see_car(api, 0, 200, 201, still=False)

@@ -216,7 +216,9 @@ class DigestService:
             found = await asyncio.to_thread(lambda: find_anomalies(_series(named, hours, unsought)))
             shown = await _shown(transaction, tenant, found[:MAX_ANOMALIES], bounds)
             by_camera = _counted((camera, by_part) for (camera, _), by_part in seen.items())
-            top = await load_top_incidents(transaction, tenant, day, self._zone, dict(by_camera))
+            top = await load_top_incidents(
+                transaction, tenant, day, self._zone, dict(by_camera), only=cameras
+            )
         compared = {part // _PARTS for parts in hours.values() for part in parts if part < _TODAY}
         return Digest(
             day=day,

@@ -44,7 +44,7 @@ from unnest($2::text[], $3::text[], $4::timestamptz[], $5::timestamptz[]) with o
 -- name: may_matter
 -- Up to $5 events of each camera ($2) that began from $3 until $4, without the classes $6. Those come
 -- first that importance is likely to favour: night lasts until $7 and from $8, and $9 are alarming.
--- The things follow that were parked since an earlier day, and have moved.
+-- Then follow the things of the cameras $10, or of all, that came on an earlier day and have moved.
 with alerted as materialized (
   select event from notification where tenant = $1 and at >= $3 and at < $4
   union select event::text from alert where tenant = $1 and start >= $3 and start < $4
@@ -62,7 +62,8 @@ select e.* from unnest($2::text[]) asked (of_camera), lateral (
 ) e
 union all (
   select {{event_columns}}, 0 from event
-  where tenant = $1 and camera = any($2) and moves is not null and start < $3 and ends >= $3
+  where tenant = $1 and ($10::text[] is null or camera = any($10))
+    and moves is not null and start < $3 and ends >= $3
     and (moves->(-1)->>0)::bigint >= extract(epoch from $3::timestamptz) * 1000000
   order by score desc limit $5
 );

@@ -1,6 +1,6 @@
 """Finds the incidents of a day that matter most; only a few likely ones are judged."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import date, timedelta, tzinfo
 
@@ -24,21 +24,31 @@ _MAX_READ, _MIN_OF_CAMERA, _MAX_JUDGED = 1000, 3, 100
 
 
 async def load_top_incidents(
-    transaction: Transaction, tenant: str, day: date, zone: tzinfo, cameras: Mapping[str, int]
+    transaction: Transaction,
+    tenant: str,
+    day: date,
+    zone: tzinfo,
+    cameras: Mapping[str, int],
+    *,
+    only: Sequence[str],
 ) -> tuple[EventWithPath, ...]:
-    """One event of each, the most important first. `cameras` has their numbers of events."""
+    """One event of each, the most important first.
+
+    `cameras` has the numbers of events that began on the day. `only` limits all cameras, unless it
+    is empty.
+    """
     dusk, dawn = (local_time_us(day, hour * 60, zone) for hour in NIGHT_HOURS)
     from_us, to_us = (local_time_us(each, 0, zone) for each in (day, day + timedelta(days=1)))
     limit = max(_MIN_OF_CAMERA, _MAX_READ // max(1, len(cameras)))
     wanted = [*cameras], from_us, to_us, limit, _LEFT_OUT, dawn, dusk, sorted(ALARMING_SOUNDS)
-    rows = await transaction.fetch(_SQL["may_matter"], tenant, *wanted)
+    rows = await transaction.fetch(_SQL["may_matter"], tenant, *wanted, [*only] or None)
     signs = {row["id"]: row["signs"] for row in rows}
     events = [each for row in rows for each in split_moves(event_from_row(row))]
     events = [each for each in events if from_us <= each.start_us < to_us]
     events.sort(key=lambda each: rank_event(each, NO_PATH, zone)[:-1])
     matches = [SearchMatch(event=e, score=signs[e.id], matched=frozenset()) for e in events]
     incidents = sorted(
-        group_incidents(matches), key=lambda e: (-signs[e.best.id], cameras[e.best.camera])
+        group_incidents(matches), key=lambda e: (-signs[e.best.id], cameras.get(e.best.camera, 0))
     )[:_MAX_JUDGED]
     paths = await load_paths(transaction, tenant, [each.best for each in incidents])
     found = []
