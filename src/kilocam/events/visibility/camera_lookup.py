@@ -251,8 +251,9 @@ class CameraLookup:
         """The same for results, each of which has an event."""
         # Two alerts may have found one event: one by its plate, which is hidden, and one by class.
         visible = await self.redact_events(caller, [each.event for each in found])
-        events = {(each.id, each.plate_match): each for each in visible}
-        keys = ((each.event.id, each.event.plate_match) for each in found)
+        # The moves of a thing that was parked in between differ by their start.
+        events = {(each.id, each.start_us, each.plate_match): each for each in visible}
+        keys = ((e.event.id, e.event.start_us, e.event.plate_match) for e in found)
         return tuple(
             replace(each, event=events[key])
             for each, key in zip(found, keys, strict=True)
