@@ -6,7 +6,7 @@ The rules of a removed camera stay, as its footage does. A new camera with the s
 import json
 import logging
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 from itertools import groupby
@@ -252,9 +252,19 @@ class CameraRuleStore:
             return {name: await _redaction_rules(transaction, tenant, name) for name in cameras}
 
     async def put(
-        self, tenant: str, camera: str, name: str, definition: Mapping[str, Any], *, actor: str
+        self,
+        tenant: str,
+        camera: str,
+        name: str,
+        definition: Mapping[str, Any],
+        *,
+        actor: str,
+        on_change: Callable[[Transaction, Mapping[str, Any], Mapping[str, Any]], Awaitable[None]]
+        | None = None,
     ) -> StoredRule:
         """Create or change a rule; an equal one changes nothing.
+
+        `on_change` gets the transaction of a change, with the old and the new definition.
 
         Raises:
             FleetNotFound: there is no such camera.
@@ -272,7 +282,10 @@ class CameraRuleStore:
                 raise InvalidFleetRequest(
                     f"camera {camera!r} has {MOST_RULES} rules: remove one first"
                 )
-            if not any(s.name == name and s.definition == definition for s in stored):
+            before = next((s.definition for s in stored if s.name == name), None)
+            if before != definition:
+                if before and on_change:
+                    await on_change(transaction, before, definition)
                 data = {"definition": definition}
                 await append_event(
                     transaction, tenant, _aggregate(camera, name), RULE_PUT, data, actor=actor
