@@ -56,8 +56,11 @@ class CameraImport:
         parts = [
             f"{format_length(self.stored_s)} stored",
             *(f"{format_length(s)} {why}" for why, s in left_out.items() if round(s)),
-            f"{self.events} event{'' if self.events == 1 else 's'}",
         ]
+        if self.events or (self.stored_s and not self.notes):
+            parts.append(f"{self.events} event{'' if self.events == 1 else 's'}")
+        elif self.stored_s:  # the notes say what was left out
+            parts.append("0 events in the footage that was analysed")
         notes = [f"  {one_line(each)}" for each in self.notes]
         return [f"camera {self.camera}: {', '.join(parts)}", *notes]
 
