@@ -10,7 +10,7 @@ import threading
 from collections.abc import Callable, Collection, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
 
 from kilocam.cameras.exchange.assignment_file import declared_camera
 from kilocam.cli.preflight import ROLES_WITH_ENGINES, check_can_start
@@ -25,6 +25,7 @@ from kilocam.core.machine.heap import ONE_HEAP
 from kilocam.core.machine.open_file_limit import raise_file_limit
 from kilocam.core.settings import Settings
 from kilocam.core.settings.forms import values_read_by
+from kilocam.core.tasks import Tasks, supervise_all
 from kilocam.fleet import InvalidField, InvalidFleetRequest, check_camera_url
 from kilocam.recording.log import DiskIdentities, prepare_paths
 from kilocam.run.engines.nats import NatsEngine
@@ -155,13 +156,16 @@ class Startup:
 
     async def _supervise(self, stages: list[list[ChildSpec]], lock: DataLock) -> None:
         supervisor = Supervisor(stages, self._installation.data.run, lock=lock)
-        limit_bytes = self._installation.limits.memory_bytes
-        async with (
-            in_background(store_time_regularly(self._installation.data.last_time)),
-            in_background(MemoryWatch(limit_bytes, analyses="analyst" in self._roles).run()),
-            in_background(self._print_when_ready(supervisor)),
-            in_background(follow_settings(self._installation, self._stages, supervisor)),
-        ):
+        installation, limit_bytes = self._installation, self._installation.limits.memory_bytes
+        tasks: Tasks = {
+            "storing the time": partial(store_time_regularly, installation.data.last_time),
+            "measuring the memory": MemoryWatch(limit_bytes, analyses="analyst" in self._roles).run,
+            "announcing the start": partial(self._print_when_ready, supervisor),
+            "following the settings": partial(
+                follow_settings, installation, self._stages, supervisor
+            ),
+        }
+        async with in_background(supervise_all(tasks)):
             await supervisor.run()
 
     async def _print_when_ready(self, supervisor: Supervisor) -> None:

@@ -24,6 +24,13 @@ async def in_background(work: Coroutine[object, object, object]) -> AsyncIterato
             await task
 
 
+async def run_together(*work: Coroutine[object, object, object]) -> None:
+    """Run all to their ends. Unlike `asyncio.gather`, a failure of one leaves no other running."""
+    async with asyncio.TaskGroup() as group:
+        for each in work:
+            group.create_task(each)
+
+
 async def cancel_tasks(tasks: Collection[asyncio.Task[object]]) -> None:
     """Cancel tasks and wait for their ends; their errors are dropped."""
     for task in tasks:

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from kilocam.core.clock import Clock, SystemClock
+from kilocam.core.errors import KilocamError
 from kilocam.core.units import SECOND_US
 
 MAX_FAILURES = 20
@@ -135,6 +136,13 @@ class LastingFailure:
 def task_failure(task: str, area: HealthArea = "machines", *, tenant: str = "") -> LastingFailure:
     """The failure of background work, which has a name such as "storing the audit log"."""
     return LastingFailure(TASK_FAILING, area, task, tenant=tenant)
+
+
+def describe_error(error: BaseException) -> str:
+    """An error as Health shows it. The text of an unexpected one could hold anything."""
+    if isinstance(error, KilocamError | OSError):
+        return str(error) or type(error).__name__
+    return f"{type(error).__name__}; the log has the traceback"
 
 
 def current_failures() -> list[FailureReport]:

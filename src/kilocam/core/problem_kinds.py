@@ -78,6 +78,8 @@ PROBLEM_KINDS: dict[str, tuple[str, ...]] = {
     "endpoint_failing": (translatable("A language model does not answer"), _SEE_DETAILS),
     "restream_failing": (translatable("The restream does not work"), _SEE_DETAILS),
     "task_failing": (translatable("A background task keeps failing"), _SEE_DETAILS),
+    "task_restarted": (translatable("A background task has failed"),
+        translatable("Kilocam has started it again. The log on the server tells why.")),
     "output_failing": (translatable("An output fails"),
         translatable("Check its receiver. Events wait until it works."), "settings/outputs"),
     "alerts_paused": (translatable("The alerts of a user are paused"),

@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable
 from kilocam.core.background import align_pause
 from kilocam.core.clock import Clock
 from kilocam.core.errors import KilocamError
-from kilocam.core.failures import task_failure
+from kilocam.core.failures import describe_error, task_failure
 
 _ATTEMPT_S = 75.0
 """An attempt that has not failed by then counts as a success: some run for ever."""
@@ -100,8 +100,7 @@ class RetryDelay:
         wait_s = self.next_s()
         expected = isinstance(error, KilocamError | OSError)
         if self._lasting:
-            detail = reason if expected else f"{type(error).__name__}; the log has the traceback"
-            self._lasting.report(detail, valid_s=wait_s + _ATTEMPT_S)
+            self._lasting.report(describe_error(error), valid_s=wait_s + _ATTEMPT_S)
         if reason != self.problem or str(self.failures).rstrip("0") == "1":
             self._log.warning(
                 "%s failed, trying again: %s",

@@ -23,6 +23,7 @@ from kilocam.core.bus import Bus
 from kilocam.core.data_dir import DataDir
 from kilocam.core.metrics import Metrics
 from kilocam.core.settings import Settings
+from kilocam.core.tasks import supervise_all
 from kilocam.fleet import SYSTEM, Principal, Role
 from kilocam.fleet.access import Problem
 from kilocam.fleet.access.rate_limit import RateLimit
@@ -78,7 +79,7 @@ class Servers:
             stores = await open_stores(installation, database, _no_changes, stack)
             metrics = Metrics("api", CollectorRegistry())
             made = await build_application(installation, stores, metrics, stack, shared.server)
-            work = (*shared.attach(installation, stores, made), stores.users.run())
+            work = supervise_all(shared.attach(installation, stores, made)), stores.users.run()
             tasks = [asyncio.create_task(each) for each in work]
             try:
                 await bus.wait_connected(60)

@@ -35,6 +35,7 @@ from kilocam.core.background import cancel_tasks
 from kilocam.core.bus import Bus, PeerGroup
 from kilocam.core.child_process import start_process
 from kilocam.core.failures import task_failure
+from kilocam.core.tasks import Work, supervise
 from kilocam.events.kinds.model_states import (
     MAX_DETECTOR_BYTES,
     CatalogueStatus,
@@ -94,10 +95,12 @@ class ModelManager:
             group.handle("add", partial(_receive, self._add_here))
             group.handle("remove", partial(_receive, self._remove_here))
             group.handle("stop", partial(_receive, self._stop_here))
-            self._background = [
-                asyncio.create_task(each) for each in (group.run(), self._share(group))
-            ]
+            self._start("receiving orders for models", group.run)
+            self._start("sharing the list of models", partial(self._share, group))
         return self
+
+    def _start(self, name: str, work: Work) -> None:
+        self._background.append(asyncio.create_task(supervise(name, work)))
 
     async def __aexit__(self, *_: object) -> None:
         await cancel_tasks([*self._background, *self._installs.values()])
@@ -146,11 +149,8 @@ class ModelManager:
         So when it becomes the first of several, the others get its models, however they were added.
         """
         work = self._follow_orders if is_shared else self._write_orders
-        self._background.append(
-            asyncio.create_task(
-                _repeat(work, "following orders for models", 1 if is_shared else _ALONE_CHECKS)
-            )
-        )
+        task = "following orders for models"
+        self._start(task, partial(_repeat, work, task, 1 if is_shared else _ALONE_CHECKS))
 
     def require(self, name: str) -> None:
         """Begin to install a model that the settings name, here; a failure is tried again."""
@@ -159,7 +159,8 @@ class ModelManager:
         async def follow() -> None:
             await self._follow([order], await self._own_models())
 
-        self._background.append(asyncio.create_task(_repeat(follow, f"adding model {name}")))
+        task = f"adding model {name}"
+        self._start(task, partial(_repeat, follow, task))
 
     async def _follow_orders(self) -> None:
         here = await self._own_models()  # first, so that no order is older than this state

@@ -23,6 +23,7 @@ from kilocam.analysis.workers.ipc import WorkerTask
 from kilocam.core.background import in_background
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.network.stream_server import StreamServer
+from kilocam.core.tasks import supervise
 
 _log = logging.getLogger(__name__)
 IDLE_S = 300.0
@@ -58,7 +59,7 @@ class ModelWorker[Task: WorkerTask, Outcome]:
         idle_s: float,
         options: PoolOptions = AWAITED,
     ) -> None:
-        self._name, self._directory = name, directory
+        self._name, self._kind, self._directory = name, kind, directory
         options = replace(options, idle_s=idle_s)
         self.pool = WorkerPool[Task, Outcome](enrichment_command(directory, kind), options)
         self._urgent: deque[_Request[Task, Outcome]] = deque()
@@ -90,23 +91,27 @@ class ModelWorker[Task: WorkerTask, Outcome]:
 
     def serving(self) -> AbstractAsyncContextManager[None]:
         """Answer until the context ends, then stop the worker."""
-        return in_background(self._run())
+        return in_background(self._serve())
 
     def report_failure(self, problem: str) -> None:
         """Show in Health why the model does not start."""
         self._failure.report(problem, valid_s=_FAILURE_SHOWN_S)
 
-    async def _run(self) -> None:
+    async def _serve(self) -> None:
         try:
-            while True:
-                await self._wake.wait()
-                self._wake.clear()
-                with suppress(AnalysisError):  # the requests that wait get the error
-                    await self._load()
-                while queue := self._urgent or self._others:
-                    await self._answer(*queue.popleft())
+            await supervise(f"running the worker for {self._kind}", self._run)
         finally:
             await self.pool.__aexit__()
+
+    async def _run(self) -> None:
+        while True:
+            if not (self._urgent or self._others):
+                await self._wake.wait()
+            self._wake.clear()
+            with suppress(AnalysisError):  # the requests that wait get the error
+                await self._load()
+            while queue := self._urgent or self._others:
+                await self._answer(*queue.popleft())
 
     async def _answer(
         self, tasks: Sequence[Task], outcomes: asyncio.Future[Sequence[Outcome]]
@@ -119,6 +124,9 @@ class ModelWorker[Task: WorkerTask, Outcome]:
                 outcomes.set_result([await self.pool.do(each) for each in tasks])
             except AnalysisError as error:
                 outcomes.set_exception(error)
+            except Exception:
+                outcomes.set_exception(AnalysisError("the model's worker failed; see the log"))
+                raise
 
     async def _load(self) -> None:
         reference = installed_reference(self._name(), self._directory)

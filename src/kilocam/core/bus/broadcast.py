@@ -37,8 +37,8 @@ class Broadcast:
             with suppress(BusError):  # the connection logs it
                 session = await self._connection.wait(None)
                 with map_nats_errors(self._connection.target.redacted_url):
-                    await session.client.subscribe(self._subject, cb=receive)
-                await session.lost.wait()
+                    async with session.subscribed(self._subject, receive):
+                        await session.lost.wait()
             await asyncio.sleep(_WAIT_S)
 
 

@@ -5,6 +5,7 @@ import json
 import logging
 from collections.abc import AsyncGenerator, Callable, Iterable
 from contextlib import suppress
+from functools import partial
 
 import nats.errors
 
@@ -39,9 +40,9 @@ from kilocam.core.bus.ordered_consumer import (
 from kilocam.core.bus.partition_division import DIVIDE_ABOVE
 from kilocam.core.bus.peers import PeerGroup
 from kilocam.core.bus.publisher import EXPECTED_ID_HEADER, ID_HEADER, Publisher
-from kilocam.core.bus.task_restarter import TaskRestarter
 from kilocam.core.failures import task_failure
 from kilocam.core.metrics import Metrics
+from kilocam.core.tasks import supervise
 
 _BUSY_S = 0.05
 _CHECK_SUBJECT = "gops.probe"
@@ -74,7 +75,8 @@ class Bus:
         self._buckets: dict[str, StreamSpec] = {}
         self._sync = ""
         self._check_every_s = check_every_s
-        self._restarter = TaskRestarter()
+        self.restart_count = 0
+        """Restarts of the client's tasks after unexpected errors."""
         self._running: asyncio.Task[None] | None = None
         self.dead_letters = DeadLetterQueue(self._connection, self._publisher)
 
@@ -89,8 +91,11 @@ class Bus:
             self._running.cancel()
             await asyncio.wait([self._running])
 
+    def _count_restart(self) -> None:
+        self.restart_count += 1
+
     async def _run(self) -> None:
-        run = self._restarter.run_forever
+        run = partial(supervise, is_endless=True, on_restart=self._count_restart)
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(run("connecting to the bus", self._connection.run))
             tasks.create_task(run("publishing on the bus", self._publisher.run))
@@ -344,7 +349,7 @@ class Bus:
             partitions=partitions,
             weight=weight,
             divide_above=divide_above,
-            restarter=self._restarter,
+            on_restart=self._count_restart,
         )
 
     def register_metrics(self, metrics: Metrics) -> None:
@@ -371,7 +376,7 @@ class Bus:
         metrics.watch_counter(
             "restarts",
             "Restarts of the client's tasks after unexpected errors.",
-            lambda: self._restarter.restart_count,
+            lambda: self.restart_count,
         )
         metrics.watch_gauge(
             "pending", "Messages that wait for an acknowledgement.", lambda: publisher.pending

@@ -9,14 +9,15 @@ one from their last position.
 import asyncio
 import logging
 import time
-from collections.abc import Awaitable, Callable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from contextlib import asynccontextmanager, contextmanager, suppress
 from dataclasses import dataclass, field
 from urllib.parse import urlsplit
 
 import nats.errors
 import nats.js.errors
 from nats.aio.client import Client
+from nats.aio.msg import Msg
 from nats.aio.transport import TcpTransport
 
 from kilocam.core.background import align_pause, wait_for_event
@@ -30,6 +31,7 @@ _PING_EVERY_S = 2.0
 _PONG_WITHIN_S = 4
 _CONFLICT_RETRY_S = 10.0
 _MOMENT_S = 5.0
+_UNSUBSCRIBE_S = 0.5
 
 _log = logging.getLogger(__name__)
 
@@ -67,6 +69,20 @@ class BusSession:
 
     client: Client
     lost: asyncio.Event = field(default_factory=asyncio.Event)
+
+    @asynccontextmanager
+    async def subscribed(
+        self, subject: str, receive: Callable[[Msg], Awaitable[None]]
+    ) -> AsyncIterator[None]:
+        """Get messages until the context ends, so that a task that starts again gets none twice."""
+        subscription = await self.client.subscribe(subject, cb=receive)
+        try:
+            yield
+        finally:
+            if not self.lost.is_set():
+                with suppress(nats.errors.Error, OSError):  # it ends with the connection
+                    async with asyncio.timeout(_UNSUBSCRIBE_S):
+                        await subscription.unsubscribe()
 
 
 class BusConnection:

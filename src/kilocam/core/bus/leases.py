@@ -22,18 +22,19 @@ import math
 import random
 import secrets
 import time
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import aclosing, suppress
 from dataclasses import dataclass
+from functools import partial
 
-from kilocam.core.background import align_pause
+from kilocam.core.background import align_pause, run_together
 from kilocam.core.bus.errors import BusConflict, BusUnavailable, RevisionConflict
 from kilocam.core.bus.fair_shares import ShareClaim, divide_partitions
 from kilocam.core.bus.key_value import KeyValueChange, KeyValueStore, KeyValueSynced
 from kilocam.core.bus.lease_table import DIVIDED, NOBODY, LeaseEntry, LeaseTable, LeaseValue
 from kilocam.core.bus.partition_division import DIVIDE_ABOVE, PartitionDivision
-from kilocam.core.bus.task_restarter import TaskRestarter
 from kilocam.core.ids import subpartitions_of
+from kilocam.core.tasks import supervise
 
 _NOT_CONNECTED = (BusUnavailable, BusConflict)
 """There is no connection; `BusConnection` has logged the reason."""
@@ -97,13 +98,13 @@ class LeaseSet:
         partitions: int,
         weight: int = 1,
         divide_above: int = DIVIDE_ABOVE,
-        restarter: TaskRestarter,
+        on_restart: Callable[[], None],
     ) -> None:
         self._bucket = bucket
         self._me = f"{holder}-{secrets.token_hex(4)}"
         self._ttl_s = ttl_s
         self._weight = weight
-        self._restarter = restarter
+        self._supervise = partial(supervise, is_endless=True, on_restart=on_restart)
         self._table = LeaseTable(
             bucket, me=self._me, predecessor=predecessor, ttl_s=ttl_s, on_lease=self._on_lease
         )
@@ -158,10 +159,11 @@ class LeaseSet:
                 await self._bucket.delete(f"holder.{self._me}")
 
     async def _run(self) -> None:
-        async with asyncio.TaskGroup() as tasks:
-            tasks.create_task(self._restarter.run_forever("watching leases", self._watch))
-            tasks.create_task(self._restarter.run_forever("renewing leases", self._renew_often))
-            tasks.create_task(self._restarter.run_forever("deciding on leases", self._decide_often))
+        await run_together(
+            self._supervise("watching leases", self._watch),
+            self._supervise("renewing leases", self._renew_often),
+            self._supervise("deciding on leases", self._decide_often),
+        )
 
     # Changes by other holders
 

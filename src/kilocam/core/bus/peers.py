@@ -125,8 +125,13 @@ class PeerGroup:
 
     async def _take_part(self, session: BusSession) -> None:
         with map_nats_errors(self._connection.target.redacted_url):
-            await session.client.subscribe(self._prefix + "*", cb=self._receive)
-            await session.client.subscribe(self._inbox + "*", cb=self._receive_answer)
+            async with (
+                session.subscribed(self._prefix + "*", self._receive),
+                session.subscribed(self._inbox + "*", self._receive_answer),
+            ):
+                await self._send_heartbeats(session)
+
+    async def _send_heartbeats(self, session: BusSession) -> None:
         self.missed.set()
         while not session.lost.is_set():
             await self.send(_HEARTBEAT, self.state)

@@ -7,7 +7,7 @@ from contextlib import nullcontext
 from dataclasses import dataclass
 
 from kilocam.core import ConfigError, KilocamError, RetryDelay
-from kilocam.core.background import cancel_tasks, wait_for_event
+from kilocam.core.background import cancel_tasks, run_together, wait_for_event
 from kilocam.core.database import SYSTEM, Row
 from kilocam.core.operations.errors import OperationFailed, OperationInterrupted, OperationNotFound
 from kilocam.core.operations.run import OperationRun
@@ -75,7 +75,7 @@ class OperationWorker:
     async def run(self) -> None:
         """Work until cancelled; a dead shard holds up no other."""
         try:
-            await asyncio.gather(*map(self._watch, self._wakes))
+            await run_together(*map(self._watch, self._wakes))
         finally:
             await cancel_tasks(list(self._tasks.values()))
 

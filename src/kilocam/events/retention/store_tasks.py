@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 
@@ -10,6 +10,7 @@ from kilocam.core import RetryDelay, backoff, now_us
 from kilocam.core.background import start_in_thread
 from kilocam.core.database import SYSTEM
 from kilocam.core.files import StatusFile
+from kilocam.core.tasks import Tasks
 from kilocam.events.retention.erasure_copy import ErasureStatusFile
 from kilocam.events.retention.storage_reports import FootageAge
 from kilocam.events.retention.store_reports import StoreReport
@@ -37,17 +38,18 @@ class StoreTasks:
         self._storage, self._name, self._service = storage, name, service
         self._file = StatusFile(StoreReport.file(storage.data.run))
 
-    def loops(self, documents: DocumentStore) -> list[Coroutine[None, None, None]]:
+    def loops(self, documents: DocumentStore) -> Tasks:
         """Each works until it is cancelled."""
         service, tenth_s = self._service, self._storage.settings.storage.copy_every / 1e7
-        return [
-            self._repeat(service.copy, _LOOK_S),
-            self._repeat(service.copy_tails, min(max(tenth_s, 0.5), _REPORT_S)),
-            self._repeat(service.report, _REPORT_S),
-            self._repeat(service.expire, _EXPIRE_S),
-            self._erase(),
-            self._share(documents),
-        ]
+        tails_s = min(max(tenth_s, 0.5), _REPORT_S)
+        return {
+            "copying sealed files": partial(self._repeat, service.copy, _LOOK_S),
+            "copying open files": partial(self._repeat, service.copy_tails, tails_s),
+            "reporting to the object store": partial(self._repeat, service.report, _REPORT_S),
+            "deleting old copies": partial(self._repeat, service.expire, _EXPIRE_S),
+            "erasing in the object store": self._erase,
+            "sharing the state of the copies": partial(self._share, documents),
+        }
 
     def scan(self) -> StoreReport:
         """Look at the disks, and write the report for this machine; blocks."""

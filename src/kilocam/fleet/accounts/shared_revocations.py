@@ -13,6 +13,7 @@ from contextlib import aclosing, suppress
 from dataclasses import dataclass
 
 from kilocam.core import HOUR_US, RetryDelay, now_us
+from kilocam.core.background import run_together
 from kilocam.core.bus import Bus, BusError, KeyValueChange, KeyValueStore, RevisionConflict
 from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.accounts.sessions import Revocations
@@ -65,7 +66,7 @@ class SharedRevocations:
     async def run(self) -> None:
         """Follow and fill the buckets, until cancelled."""
         retry = RetryDelay(_log, "sharing ended sessions", first_s=1, longest_s=5)
-        await asyncio.gather(
+        await run_together(
             self._follow(self._short),
             self._follow(self._long),
             retry.repeat(self._store_late, every_s=1),

@@ -10,6 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from kilocam.core import DAY_US, RetryDelay, check_id, now_us, skip_partial_outage
+from kilocam.core.background import run_together
 from kilocam.fleet import FleetConflict, FleetNotFound, FleetUnavailable, TokenStore, token_subject
 from kilocam.fleet.accounts.sessions import Revocations, SessionManager
 
@@ -60,7 +61,7 @@ class TokenRevoker:
     async def run(self) -> None:
         """Keep the database and this process up to date, until cancelled."""
         retry = RetryDelay(_log, "storing revoked tokens", first_s=1, longest_s=5)
-        await asyncio.gather(retry.repeat(self.store_missed, every_s=_EVERY_S), self._tokens.run())
+        await run_together(retry.repeat(self.store_missed, every_s=_EVERY_S), self._tokens.run())
 
     async def store_missed(self) -> None:
         """Repeat the revocations that the database has missed."""
@@ -98,4 +99,4 @@ async def follow_revoked_tokens(tokens: TokenStore, file: Path) -> None:
                     known, version = names, changed
             await asyncio.sleep(_EVERY_S)
 
-    await asyncio.gather(follow_file(), tokens.run())
+    await run_together(follow_file(), tokens.run())

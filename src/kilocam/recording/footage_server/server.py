@@ -17,6 +17,7 @@ from typing import Protocol
 from kilocam.core import CameraKey, CameraSession, ConfigError, Piece
 from kilocam.core.background import cancel_tasks
 from kilocam.core.network.stream_server import StreamServer
+from kilocam.core.tasks import supervise
 from kilocam.recording.footage_server import protocol
 from kilocam.recording.footage_server.errors import FootageServerError, RequestRefusedError
 from kilocam.recording.footage_server.live_follower import QUEUE_BYTES, LiveFollower
@@ -112,7 +113,8 @@ class FootageServer:
             await self._server.listen_unix(self._socket, limit=protocol.LINE_LIMIT)
         finally:
             os.umask(old_umask)
-        self._watch_task = asyncio.create_task(self._renew_watches())
+        renewing = supervise("noting which cameras are watched", self._renew_watches)
+        self._watch_task = asyncio.create_task(renewing)
 
     async def close(self) -> None:
         """Stop listening and close all connections."""

@@ -16,6 +16,7 @@ from kilocam.cameras.importing.uploads import UploadFolder
 from kilocam.cameras.importing.workers import ImportWorkers
 from kilocam.core import ConfigError
 from kilocam.core.background import cancel_tasks
+from kilocam.core.tasks import supervise
 from kilocam.events.retention.rule_file import RetentionRuleFile
 from kilocam.fleet import KeyUse
 from kilocam.recording.log import DiskIdentities
@@ -40,7 +41,8 @@ def open_import_host(installation: Installation, stack: AsyncExitStack) -> Impor
     """Imports into the log of this machine, until `stack` closes."""
     workers = ImportWorkers(_WORKER, lambda: json.dumps(installation.to_json()))
     host = ImportHost(upload_folder(installation), import_space(installation), workers)
-    stack.push_async_callback(cancel_tasks, [asyncio.create_task(host.run())])
+    expiring = asyncio.create_task(supervise("deleting expired uploads", host.run))
+    stack.push_async_callback(cancel_tasks, [expiring])
     return host
 
 

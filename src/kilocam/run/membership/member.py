@@ -9,8 +9,9 @@ import asyncio
 import logging
 import socket
 import time
-from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 import psutil
@@ -21,6 +22,7 @@ from kilocam.core.bus import Bus, BusError, StreamPosition
 from kilocam.core.failures import FailureReport
 from kilocam.core.files import read_text_or_empty, write_atomic
 from kilocam.core.machine_list import KnownMachine
+from kilocam.core.tasks import Tasks
 from kilocam.fleet import AddressCipher
 from kilocam.fleet.machines import (
     RENEW_S,
@@ -105,7 +107,7 @@ class MachineMember:
         self._is_stopping = self._has_old_release = False
         self._old_release_check: StreamPosition | None = None
 
-    def tasks(self) -> list[Coroutine[None, None, None]]:
+    def tasks(self) -> Tasks:
         """All that the process does."""
         steps: dict[str, tuple[Callable[[], Awaitable[None]], float]] = {
             "following the machines": (self._registry.follow, 1),
@@ -124,7 +126,7 @@ class MachineMember:
             steps["finding footage without a copy"] = self._find_uncopied, 1
         if {"api", "analyst", "edge"}.intersection(self._roles):
             steps["probing footage servers"] = self._probe, 5.0
-        return [_repeat(name, step, every_s) for name, (step, every_s) in steps.items()]
+        return {name: partial(_repeat, name, *step) for name, step in steps.items()}
 
     # -- the lease -------------------------------------------------------------------------------
 

@@ -11,6 +11,7 @@ from functools import partial
 from kilocam.alerts.outputs import Delivery
 from kilocam.core import CameraKey, SystemClock, now_us
 from kilocam.core.database import TenantDatabase
+from kilocam.core.tasks import Work
 from kilocam.events import labels_of_class
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import DocumentStore
@@ -46,6 +47,8 @@ async def main(child: RoleProcess) -> None:
         status = site_status(installation, database, archive, machine)
         sync = SiteSync(central, status, records, folder, machine, settings=settings)
         deliveries: Sequence[Delivery] = ()
+        tasks: dict[str, Work] = {"reporting to the central server": sync.run}
+        vital: dict[str, Work] = {}
         if settings.events == "send":
             footage = CentralFootageOutput(
                 central,
@@ -57,21 +60,25 @@ async def main(child: RoleProcess) -> None:
             )
             events = CentralEventOutput(central, sync.masks_are_reported)
             deliveries = make_deliveries(database, status.residency, central, events, footage)
-            work = [each.run() for each in deliveries]
+            of_events, of_footage = deliveries
+            vital["sending events to the central server"] = of_events.run
+            vital["sending the footage of events to the central server"] = of_footage.run
             states = StateReporter(StateBoxStore(database), settings.tenant, central)
-            work.append(states.run(sync.masks_are_reported))
+            tasks["reporting state boxes"] = partial(states.run, sync.masks_are_reported)
             if settings.has_tunnel:
-                work.append(events.pace())
+                tasks["pacing the events for the central server"] = events.pace
         else:
-            work = [status.residency.hold()]
-        work.append(report_erasures(DocumentStore(database), settings.tenant, central))
+            tasks["noting that events stay here"] = status.residency.hold
+        erasures = partial(report_erasures, DocumentStore(database), settings.tenant, central)
+        tasks["reporting erasures to the central server"] = erasures
         tunnel = None
         if settings.has_tunnel:
             socket = installation.data.tunnel_socket
             tunnel = TunnelDialler(settings, socket, central.limiter, sync.masks_are_reported.wait)
-            work.append(tunnel.run())
-        report = _report(child, central, sync, deliveries, tunnel)
-        await child.until_stopped(sync.run(), report, *work)
+            vital["keeping the tunnel open"] = tunnel.run
+        report = partial(_report, child, central, sync, deliveries, tunnel)
+        tasks["reporting the state of the link"] = report
+        await child.until_stopped(tasks, vital=vital)
 
 
 def site_status(

@@ -33,7 +33,8 @@ _log = logging.getLogger(__name__)
 
 async def main(child: RoleProcess) -> None:
     """Serve footage until the process must stop."""
-    await child.until_stopped(_serve(child, Installation.from_json(child.config)))
+    serve = partial(_serve, child, Installation.from_json(child.config))
+    await child.until_stopped({}, vital={"serving footage to other machines": serve})
 
 
 async def _serve(child: RoleProcess, installation: Installation) -> None:

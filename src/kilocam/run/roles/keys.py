@@ -6,6 +6,7 @@ It is a process of its own, so that recorders and readers only use files.
 import asyncio
 import logging
 import time
+from functools import partial
 
 from kilocam.core.database import ControlDatabase, DatabaseError
 from kilocam.core.failures import task_failure
@@ -26,7 +27,8 @@ async def main(child: RoleProcess) -> None:
     folder = KeyFolder(installation.data.footage_keys)
     secrets = installation.database_secrets
     async with ControlDatabase(installation.shards, secrets, MIGRATION_PACKAGES) as control:
-        await child.until_stopped(_exchange(child, KeyExchange(control, folder)))
+        exchange = partial(_exchange, child, KeyExchange(control, folder))
+        await child.until_stopped({"exchanging the keys of footage": exchange})
 
 
 async def _exchange(child: RoleProcess, exchange: KeyExchange) -> None:

@@ -1,11 +1,11 @@
 """The process `machine`: makes this machine one of several, whatever its roles are."""
 
-import asyncio
 from collections.abc import Callable
 from functools import partial
 
-from kilocam.core.background import cancel_tasks
+from kilocam.core.background import in_background
 from kilocam.core.metrics import ReadLabelled
+from kilocam.core.tasks import supervise_all
 from kilocam.fleet.machines import MachineState
 from kilocam.fleet.machines.overview import MachineOverview
 from kilocam.run.installation.installation import Installation
@@ -21,12 +21,11 @@ async def main(child: RoleProcess) -> None:
     roles, lease_file = str(child.config["roles"]).split(","), installation.data.lease(child.name)
     machine = MachineMember(installation, bus, roles, lease_file, partial(child.report, ready=True))
     _show_metrics(child, machine.overview)
-    async with bus, asyncio.TaskGroup() as group:
+    async with bus:
         child.report("joining", ready=True)  # no process has to wait for the queue
-        tasks = [group.create_task(each) for each in machine.tasks()]
-        await child.stopping.wait()
-        await machine.hand_over()
-        await cancel_tasks(tasks)
+        async with in_background(supervise_all(machine.tasks())):
+            await child.stopping.wait()
+            await machine.hand_over()
         await machine.leave()
 
 

@@ -10,6 +10,7 @@ import logging
 import socket
 from collections.abc import Iterable
 from contextlib import suppress
+from functools import partial
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler
 from pathlib import Path
@@ -17,11 +18,14 @@ from socketserver import ThreadingTCPServer
 from typing import override
 
 from kilocam.core import ConfigError
+from kilocam.core.background import start_in_thread
 from kilocam.core.metrics import collect_metrics
 from kilocam.run.supervisor.child_spec import RoleChild
 from kilocam.run.supervisor.role_process import RoleProcess
 from kilocam.run.supervisor.status import read_readiness
 
+_POLL_S = 0.2
+"""The server notices a stop within this time."""
 _log = logging.getLogger(__name__)
 
 
@@ -113,11 +117,16 @@ async def main(child: RoleProcess) -> None:
     listen = str(child.config["listen"])
     _show_metrics(child)
     with MonitorServer(listen, child.run_dir) as server:
-        serving = asyncio.create_task(asyncio.to_thread(server.serve_forever, 0.2))
         child.report(f"serving probes and metrics at {listen}", ready=True)
-        await child.stopping.wait()
+        await child.until_stopped({"serving probes and metrics": partial(_serve, server)})
+
+
+async def _serve(server: MonitorServer) -> None:
+    serving = start_in_thread(partial(server.serve_forever, _POLL_S), "monitor")
+    try:
+        await asyncio.wrap_future(serving)
+    finally:
         await asyncio.to_thread(server.shutdown)
-        await serving
 
 
 def _show_metrics(child: RoleProcess) -> None:

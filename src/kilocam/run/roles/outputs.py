@@ -30,7 +30,10 @@ async def main(child: RoleProcess) -> None:
         runner = OutputRunner(output_machine(installation), database, clock)
         _register_metrics(child, runner.outputs, clock)
         with use_language(installation.settings.site.language):  # of titles
-            await child.until_stopped(runner.run(control), _report(child, runner.outputs, clock))
+            await child.until_stopped(
+                {"reporting the state of outputs": partial(_report, child, runner.outputs, clock)},
+                vital={"sending events to outputs": partial(runner.run, control)},
+            )
 
 
 def output_machine(installation: Installation) -> OutputMachine:

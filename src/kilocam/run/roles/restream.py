@@ -53,8 +53,15 @@ async def main(child: RoleProcess) -> None:
             stack.push_async_callback(close)
         _show_metrics(child, service, ports)
         freeze_garbage_collector()
-        revoked = follow_revoked_tokens(fleet.tokens, data.ended_sessions)
-        await child.until_stopped(_keep_open(child, ports), service.run(), audit_log.run(), revoked)
+        revoked = partial(follow_revoked_tokens, fleet.tokens, data.ended_sessions)
+        await child.until_stopped(
+            {
+                "opening the ports of the restream": partial(_keep_open, child, ports),
+                "checking the clients of the restream": service.run,
+                "storing the audit log of the restream": audit_log.run,
+                "following revoked tokens for the restream": revoked,
+            }
+        )
 
 
 def load_tls_context(https: HttpsListener, listen: str) -> ssl.SSLContext:

@@ -1,6 +1,7 @@
 """The role `simulator`: the simulated cameras of `kilocam demo`."""
 
 import asyncio
+from functools import partial
 from pathlib import Path
 
 from kilocam.cameras.simulate import Simulator, run_simulator
@@ -17,4 +18,5 @@ async def main(child: RoleProcess) -> None:
     def announce(simulator: Simulator) -> None:
         child.report(f"playing {len(simulator.ledger.cameras)} cameras", ready=True)
 
-    await child.until_stopped(run_simulator(fleet, port=port, announce=announce))
+    play = partial(run_simulator, fleet, port=port, announce=announce)
+    await child.until_stopped({}, vital={"playing simulated cameras": play})

@@ -44,7 +44,8 @@ async def main(child: RoleProcess) -> None:
             return
         _watch_metrics(child.metrics("store"), service)
         tasks = StoreTasks(installation.storage, installation.machine_name, service)
-        await child.until_stopped(*tasks.loops(documents), _show(child, tasks, service))
+        show = partial(_show, child, tasks, service)
+        await child.until_stopped({**tasks.loops(documents), "reporting the copies": show})
 
 
 async def _open_service(

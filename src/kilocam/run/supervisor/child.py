@@ -21,6 +21,7 @@ from kilocam.core.errors import undo_on_error
 from kilocam.core.failures import FailureReport
 from kilocam.core.machine.process_progress import ProgressDeadline, descendants, progress_timeout
 from kilocam.core.machine.system_calls import create_memory_file
+from kilocam.core.tasks import RESTART_SHOWN_S, TASK_RESTARTED
 from kilocam.run.supervisor import exec_wrapper
 from kilocam.run.supervisor.child_spec import (
     FAILURES_AFTER_SERVING,
@@ -66,6 +67,8 @@ class SupervisedChild:
         self._failures = 0
         self._ends = deque[tuple[float, int]](maxlen=_CRASH_COUNT)
         """The last unwanted ends, by the monotonic clock and as times."""
+        self._failed_tasks: dict[tuple[str, ...], tuple[FailureReport, float]] = {}
+        """Those that ended an earlier process, and until when Health names them."""
         self._reason = ""
         self._froze = False
         self._standby: StandbyProcess | None = None
@@ -96,7 +99,11 @@ class SupervisedChild:
             says=self._liveness.state,
             figures=dict(self._liveness.figures),
             load=self._liveness.load,
-            failures=(*(self._liveness.failures if self._pid else ()), *self._crashes()),
+            failures=(
+                *(self._liveness.failures if self._pid else ()),
+                *(each for each, end_s in self._failed_tasks.values() if time.monotonic() < end_s),
+                *self._crashes(),
+            ),
         )
 
     def _crashes(self) -> tuple[FailureReport, ...]:
@@ -149,6 +156,9 @@ class SupervisedChild:
         delay = self._backoff.delay(self._failures, random.random())  # noqa: S311 - jitter
         self._reason = reason
         self._ends.append((time.monotonic(), now_us()))
+        for each in self._liveness.failures:
+            if each.kind == TASK_RESTARTED:
+                self._failed_tasks[each.key] = each, time.monotonic() + RESTART_SHOWN_S
         self._enter(ChildState.BACKOFF)
         _log.warning("%s %s; starting it again in %.1f s", self.spec.name, reason, delay)
         await wait_for_event(self._stop, delay)

@@ -15,12 +15,11 @@ import signal
 import sys
 import time
 import warnings
-from collections.abc import Awaitable, Callable, Coroutine, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import Any
 
 from pydantic import BaseModel
 from pydantic.warnings import UnsupportedFieldAttributeWarning
@@ -31,6 +30,7 @@ from kilocam.core.failures import task_failure
 from kilocam.core.imports import import_program
 from kilocam.core.machine.heap import return_freed_memory
 from kilocam.core.metrics import Metrics, MetricsPage, are_metrics_wanted
+from kilocam.core.tasks import Tasks, report_restart, run_vital, supervise
 from kilocam.run.supervisor.event_loop import RoleLoop
 from kilocam.run.supervisor.exec_wrapper import die_with_parent
 from kilocam.run.supervisor.logging_setup import set_up_logging
@@ -137,21 +137,28 @@ class RoleProcess:
     def _load(self) -> float:
         return round(max(self._cpu_load, self.worker_load), 2)
 
-    async def until_stopped(self, *work: Coroutine[Any, Any, None]) -> None:
-        """Run all coroutines until the role must stop; an error in one cancels the others."""
-        tasks = [asyncio.create_task(each) for each in work]
+    async def until_stopped(self, tasks: Tasks, *, vital: Tasks | None = None) -> None:
+        """Run the role's tasks until it must stop.
+
+        Args:
+            tasks: each starts again after a failure, and disturbs no other.
+            vital: these cannot begin twice, so the end of one is the end of the process.
+        """
+        others = [asyncio.create_task(supervise(*each)) for each in tasks.items()]
+        ending = [asyncio.create_task(run_vital(*each)) for each in (vital or {}).items()]
         stopping = asyncio.create_task(self.stopping.wait())
         try:
-            done, _ = await asyncio.wait({*tasks, stopping}, return_when=asyncio.FIRST_COMPLETED)
+            done, _ = await asyncio.wait({*ending, stopping}, return_when=asyncio.FIRST_COMPLETED)
             for task in done - {stopping}:
                 task.result()
         finally:
-            await cancel_tasks([*tasks, stopping])
+            await cancel_tasks([*ending, *others, stopping])
 
     async def beat_forever(self) -> None:
         """Send a heartbeat every second; a process whose event loop hangs is restarted."""
         loop = asyncio.get_running_loop()
-        async with in_background(self._write_metrics_forever()):  # its disk may hang
+        writing = supervise("writing metrics", self._write_metrics_forever)
+        async with in_background(writing):  # its disk may hang
             while True:
                 self.beat()
                 began, cpu_s = loop.time(), time.process_time()
@@ -198,7 +205,7 @@ async def run_with_heartbeat(
     loop = asyncio.get_running_loop()
     for number in (signal.SIGTERM, signal.SIGINT):
         loop.add_signal_handler(number, child.stopping.set)
-    async with in_background(child.beat_forever()):
+    async with in_background(supervise("sending heartbeats", child.beat_forever)):
         await entry(child)
         child.report("stopped", ready=False)
 
@@ -214,6 +221,7 @@ def run_role(child: RoleProcess, entry: Callable[[RoleProcess], Awaitable[None]]
         return 2 if isinstance(error, ConfigError) else 1
     except Exception as error:  # noqa: BLE001 - edge of the process; the supervisor restarts it
         _log.exception("%s failed", child.name)
+        report_restart(f"the process {child.name}", error)
         child.report(f"{type(error).__name__}: {error}", ready=False)
         return 1
     finally:

@@ -10,12 +10,14 @@ import logging
 import signal
 from collections.abc import Callable, Collection, Sequence
 from contextlib import nullcontext, suppress
+from functools import partial
 from itertools import chain, starmap, zip_longest
 from pathlib import Path
 
 from kilocam.core import RetryDelay
 from kilocam.core.background import poll_in_thread, wait_for_event
 from kilocam.core.machine.demand import ProcessDemand
+from kilocam.core.tasks import Work, supervise
 from kilocam.run.supervisor.child import SupervisedChild
 from kilocam.run.supervisor.child_spec import (
     Backoff,
@@ -169,7 +171,9 @@ class Supervisor:
 
     async def _run(self) -> None:
         async with self._tasks as tasks:
-            reporting = tasks.create_task(self._report())
+            reporting = tasks.create_task(
+                supervise("reporting the state of processes", self._report)
+            )
             await self._boot()
             await self._stopping.wait()
             async with self._replacing:
@@ -192,19 +196,22 @@ class Supervisor:
         self._booted.set()
 
     def _begin_stage(self, number: int) -> None:
-        stage, demands = self._stages[number], []
+        stage = self._stages[number]
+        demands: dict[str, Work] = {}
         scalings: dict[str, ChildScaling] = {}
         for child in stage:
             match child.spec:
                 case RoleChild(role=role, scaling=ChildScaling() as scaling):
                     scalings[role] = scaling
                 case RoleChild(is_needed=is_needed) if is_needed:
-                    demands.append(self._begin_if(is_needed, child))
+                    begin = partial(self._begin_if, is_needed, child)
+                    demands[f"starting {child.spec.name} when it is needed"] = begin
                 case _:
                     child.begin(self._tasks)
         for role, scaling in scalings.items():
-            demands.append(self._follow_load([e for e in stage if e.spec.role == role], scaling))
-        self._demands[number] = [*map(self._tasks.create_task, demands)]
+            follow = partial(self._follow_load, [e for e in stage if e.spec.role == role], scaling)
+            demands[f"following the load of the role {role}"] = follow
+        self._demands[number] = [self._tasks.create_task(supervise(*e)) for e in demands.items()]
 
     async def _stop_stage(self, number: int) -> None:
         for demand in self._demands[number]:

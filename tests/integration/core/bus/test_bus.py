@@ -94,7 +94,7 @@ async def test_bus_with_unsent_bytes_ends(server: Server) -> None:
     async with asyncio.timeout(60), connected(server.target) as bus:
         sending = asyncio.create_task(keep_sending(bus._connection.session().client))
     await sending
-    assert bus._restarter.restart_count == 0
+    assert bus.restart_count == 0
 
 
 async def test_frozen_server_raises_unavailable_and_loses_nothing(

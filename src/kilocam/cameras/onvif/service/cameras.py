@@ -6,6 +6,7 @@ import time
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -31,6 +32,7 @@ from kilocam.cameras.types.device_reports import DeviceReport
 from kilocam.core import CameraKey, Clock, KilocamError, RetryDelay
 from kilocam.core.background import cancel_tasks
 from kilocam.core.failures import LastingFailure
+from kilocam.core.tasks import supervise
 
 CLOCK_EVERY_S = 60.0
 LOGIN_RETRY_S = 600.0
@@ -258,7 +260,8 @@ class OnvifCameras:
             del self._running[key]
             self._services.reports.remove(key)
         for key in wanted.keys() - self._running.keys():
-            work = self._serve(OnvifCamera(wanted[key], self._services))
+            serve = partial(self._serve, OnvifCamera(wanted[key], self._services))
+            work = supervise(f"ONVIF of camera {key.camera}", serve, tenant=key.tenant)
             with self._networks.limit(key.tenant, restricted=wanted[key].restricted):
                 self._running[key] = wanted[key], asyncio.create_task(work, name=f"onvif {key}")
 

@@ -18,6 +18,7 @@ from kilocam.core import DAY_US, HOUR_US, Clock, KilocamError
 from kilocam.core.background import in_background, wait_for_event
 from kilocam.core.database import TenantDatabase
 from kilocam.core.failures import TASK_FAILING, LastingFailure
+from kilocam.core.tasks import supervise
 from kilocam.events.store.erased_times import load_erasure_version
 from kilocam.events.types import EventFilter
 from kilocam.events.visual_search.embeddings.coded_vectors import Floats
@@ -97,7 +98,7 @@ class NearestVectors:
 
     def copying(self) -> AbstractAsyncContextManager[None]:
         """Copy the days that searches want, until the context ends."""
-        return in_background(self._run())
+        return in_background(supervise("copying embeddings for search", self._run))
 
     def _use(self, days: list[_Day]) -> dict[int, DayCopy]:
         now_us = self._clock.monotonic_us()

@@ -16,6 +16,7 @@ from typing import Protocol
 from kilocam.core import Clock, KilocamError, Window
 from kilocam.core.background import in_background, wait_for_event
 from kilocam.core.database import TenantDatabase
+from kilocam.core.tasks import supervise
 from kilocam.events.errors import EventsNotFound
 from kilocam.events.kinds.analysis_results import EmbeddingOutcome, ObjectEmbedding, ResultRejected
 from kilocam.events.search.event_queries import EventQueries
@@ -181,7 +182,7 @@ class OnDemandEmbeddings:
 
     def serving(self) -> AbstractAsyncContextManager[None]:
         """Serve requests until the context ends."""
-        return in_background(self._run())
+        return in_background(supervise("making missing embeddings", self._run))
 
     async def _run(self) -> None:
         while True:

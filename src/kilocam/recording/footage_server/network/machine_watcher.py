@@ -11,11 +11,13 @@ import threading
 import time
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from urllib.parse import quote
 
 from kilocam.core.files import write_atomic
 from kilocam.core.machine_list import KnownMachine, read_machines
+from kilocam.core.tasks import supervise, supervised_thread
 from kilocam.recording.footage_server.errors import InvalidResponseError
 from kilocam.recording.footage_server.network import frames
 from kilocam.recording.footage_server.network.footage_map import FootageMap
@@ -66,8 +68,10 @@ class MachineWatcher:
         self._saved: dict[str, tuple[str, float]] = {}
         """Digest and monotonic time of the map that was last written, by machine."""
         self._ready, self._closing = threading.Event(), threading.Event()
-        self._thread = threading.Thread(
-            target=lambda: asyncio.run(self._run()), name="machine-watcher", daemon=True
+        self._thread = supervised_thread(
+            "following the footage of other machines",
+            lambda: asyncio.run(self._run()),
+            "machine-watcher",
         )
         self._thread.start()
 
@@ -91,7 +95,8 @@ class MachineWatcher:
                 self._forget(machine)
             for machine in set(self.known) - tasks.keys():
                 self._unprobed.add(machine.name)
-                tasks[machine] = asyncio.create_task(self._watch(machine))
+                watch = supervise(f"probing machine {machine.name}", partial(self._watch, machine))
+                tasks[machine] = asyncio.create_task(watch)
             if not self._unprobed:
                 self._ready.set()
             await asyncio.sleep(self._every_s / 2)

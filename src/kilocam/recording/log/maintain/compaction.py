@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterator
 from pathlib import Path
 
 from kilocam.core import CameraKey, Clock
+from kilocam.core.tasks import supervised_thread
 from kilocam.core.types.retention_rule import FootageParts
 from kilocam.recording.log.disk import Disk
 from kilocam.recording.log.errors import FormatError
@@ -89,7 +90,9 @@ class Compactor:
         with self._lock:
             self._waiting[name] = frozenset(cameras)
             if self._thread is None and not self._stopping.is_set():
-                self._thread = threading.Thread(target=self._loop, name="log-removal", daemon=True)
+                self._thread = supervised_thread(
+                    "removing footage from files", self._loop, "log-removal"
+                )
                 self._thread.start()
 
     def clear(self) -> None:

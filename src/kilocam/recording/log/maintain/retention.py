@@ -17,6 +17,7 @@ from pathlib import Path
 
 from kilocam.core import DAY_US, HOUR_US, CameraKey, Clock
 from kilocam.core.failures import task_failure
+from kilocam.core.tasks import supervised_thread
 from kilocam.core.types.retention_rule import FootageParts, RetentionRule
 from kilocam.recording.log.copy_marks import is_copied
 from kilocam.recording.log.disk import Disk, is_at_path
@@ -84,7 +85,7 @@ class Retention:
         self._space_requested = threading.Event()
         self._stopping = threading.Event()
         self._passes = 0
-        self._thread = threading.Thread(target=self._loop, name="log-retention", daemon=True)
+        self._thread = supervised_thread("deleting old footage", self._loop, "log-retention")
 
     def add_path(self, path: Path) -> None:
         """Look after a further storage path, from the next pass on."""

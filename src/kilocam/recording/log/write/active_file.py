@@ -16,6 +16,7 @@ from pathlib import Path
 from blake3 import blake3
 
 from kilocam.core import Clock, Gap, GapCause
+from kilocam.core.tasks import supervised_thread
 from kilocam.recording.log.disk import Disk, write_all
 from kilocam.recording.log.encryption import NO_KEYS, RecordCipher
 from kilocam.recording.log.file_names import DISK_FULL_ERRNOS, FileName
@@ -481,9 +482,7 @@ class DeferredSealer:
             self._holds[name] = max(until, self._holds.get(name, 0.0))
             self._added.set()
             if self._thread is None and not self._stopping.is_set():
-                self._thread = threading.Thread(
-                    target=self._loop, name="log-leftovers", daemon=True
-                )
+                self._thread = supervised_thread("sealing files", self._loop, "log-leftovers")
                 self._thread.start()
 
     @property

@@ -6,6 +6,7 @@ import time
 from collections.abc import Iterator, Sequence
 
 from kilocam.core import CameraKey, GapCause
+from kilocam.core.tasks import supervised_thread
 from kilocam.recording.log.errors import DiskMissing
 from kilocam.recording.log.file_names import unusable_path_error
 from kilocam.recording.log.write.active_file import ActiveFile
@@ -27,7 +28,9 @@ class DiskWriterPool:
         self._writers: Sequence[DiskWriter] = ()
         self._abandoning = threading.Lock()
         self._closing = threading.Event()
-        self._watchdog = threading.Thread(target=self._watch, name="log-watchdog", daemon=True)
+        self._watchdog = supervised_thread(
+            "watching for disks that hang", self._watch, "log-watchdog"
+        )
 
     def __iter__(self) -> Iterator[DiskWriter]:
         return iter(self._writers)

@@ -10,10 +10,11 @@ import json
 import logging
 import os
 import time
-from collections.abc import Callable, Coroutine, Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 from functools import partial
+from itertools import starmap
 from pathlib import Path
 
 from kilocam.analysis import (
@@ -53,13 +54,14 @@ from kilocam.cameras.exchange.effort_exchange import send_effort_reports
 from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.cameras.types.device_reports import DeviceReport, DeviceReports
 from kilocam.core import CameraKey, SystemClock
-from kilocam.core.background import align_pause
+from kilocam.core.background import align_pause, run_together
 from kilocam.core.bus import Bus, BusError, LeaseSet
 from kilocam.core.database import DatabaseError, PoolLimits, TenantDatabase
 from kilocam.core.files import read_text_or_empty
 from kilocam.core.machine.limits import CoreShares
 from kilocam.core.machine.system_calls import create_memory_file
 from kilocam.core.operations import OperationKind, OperationStore, OperationWorker
+from kilocam.core.tasks import Work, run_vital, supervise_all
 from kilocam.core.types.accelerators import with_accelerator
 from kilocam.core.types.operation_kinds import HISTORY_KIND
 from kilocam.events import BackfillQueue, DisabledClassLog, WindowWriter, enabled_labels
@@ -93,12 +95,11 @@ _DATABASE_LIMITS = PoolLimits(grow_after_s=0.5)
 """Many loops begin at the same moment, and each would open a connection."""
 _BACKFILL_POOL = PoolOptions(workers=1, idle_s=120.0, start_s=300.0, task_s=120.0)
 """Long timeouts, because the worker has the lowest priority."""
-_Loop = Callable[[], Coroutine[object, object, None]]
 
 
 async def main(child: RoleProcess) -> None:
     """Analyse windows until the process must stop."""
-    await child.until_stopped(_AnalystProcess(child).run())
+    await child.until_stopped({}, vital={"running the analysis": _AnalystProcess(child).run})
 
 
 class _AnalystProcess:
@@ -112,6 +113,9 @@ class _AnalystProcess:
         self._workers = self._limits.workers_of(installation.analyst_names.index(child.name))
         self._side_pools: list[AnalysisPool] = []
         """Those of the services beside detection."""
+        self._tasks: dict[str, Work] = {}
+        self._vital: dict[str, Work] = {}
+        """Tasks that hold windows or workers, and so cannot begin twice."""
         self._clock = SystemClock()
         self._bus = create_bus(child)
         self._database = TenantDatabase(
@@ -156,9 +160,9 @@ class _AnalystProcess:
             storage, enrichments = await self._enrichments(stack, archive)
             with suppress(OSError):
                 await asyncio.to_thread(lease_file.write_text, leases.name)
-            analyst, loops = await self._live_analysis(leases, pool, archive, storage, enrichments)
+            analyst = await self._live_analysis(leases, pool, archive, storage, enrichments)
             backfill = self._backfill(stack, analyst, enrichments)
-            loops += self._operations(stack, analyst, archive, backfill, enrichments)
+            self._add_operations(stack, analyst, archive, backfill, enrichments)
             show_enrichment_metrics(child, enrichments)
             show_model_metrics(child, models, backfill)
             freeze_garbage_collector()
@@ -170,16 +174,27 @@ class _AnalystProcess:
                 enrichments.set_shares(shares)
                 backfill.options = replace(backfill.options, core_share=shares.backfill)
 
-            async with asyncio.TaskGroup() as group:
-                group.create_task(follow_shares(child.run_dir, self._limits, set_shares))
-                side = [(each, 1) for each in (*enrichments.pools, *self._side_pools)]
-                group.create_task(report_load(child, [(pool, self._workers), *side]))
-                for loop in backfill.run, *loops:
-                    group.create_task(loop())
-                group.create_task(models.run(lambda: enrichments.problem_of("embeddings")))
-                if self._installation.is_shared:
-                    group.create_task(share_models(self._bus, self._model_file))
-                group.create_task(_report(child, self._bus, analyst, problems))
+            side = [(each, 1) for each in (*enrichments.pools, *self._side_pools)]
+            self._tasks |= {
+                "dividing the cores": partial(
+                    follow_shares, child.run_dir, self._limits, set_shares
+                ),
+                "measuring the load": partial(report_load, child, [(pool, self._workers), *side]),
+                "reporting the state of the analysis": partial(
+                    _report, child, self._bus, analyst, problems
+                ),
+            }
+            if self._installation.is_shared:
+                self._tasks["sharing the state of models"] = partial(
+                    share_models, self._bus, self._model_file
+                )
+            self._vital |= {
+                "analysing skipped footage": backfill.run,
+                "choosing the detector": partial(
+                    models.run, lambda: enrichments.problem_of("embeddings")
+                ),
+            }
+            await run_together(supervise_all(self._tasks), *starmap(run_vital, self._vital.items()))
 
     async def _enrichments(
         self, stack: AsyncExitStack, archive: Archive
@@ -221,8 +236,8 @@ class _AnalystProcess:
         archive: Archive,
         storage: LiveResultStorage,
         enrichments: EnrichmentRunner,
-    ) -> tuple[AnalysisService, list[_Loop]]:
-        """The service that analyses new windows, and the loops that must run for it."""
+    ) -> AnalysisService:
+        """The service that analyses new windows. Adds the tasks that must run for it."""
         database, settings, by_camera = self._database, self._settings.analysis, self._by_camera
         devices = DeviceReports(self._clock)
         health = picture_health_service(database)
@@ -260,26 +275,37 @@ class _AnalystProcess:
         )
         show_analysis_metrics(self._child, analyst, pool, storage)
         progress = EnrichmentProgress(database)
-        return analyst, [
-            batcher.run,
-            analyst.run,
-            by_camera.run,
-            health.run,
-            enrichments.run,
-            partial(enrichments.follow_partitions, progress, lambda: analyst.partitions),
-            partial(receive_device_reports, self._bus, devices, partial(_trigger, analyst)),
-            partial(send_effort_reports, self._bus, analyst.effort_report),
-            partial(save_thresholds_regularly, self._installation, self._child.name, analyst),
-        ]
+        self._vital |= {
+            "passing windows to workers": batcher.run,
+            "analysing windows": analyst.run,
+            "running enrichments": enrichments.run,
+        }
+        self._tasks |= {
+            "reading the settings of cameras": by_camera.run,
+            "storing the faults of pictures": health.run,
+            "making up enrichments": partial(
+                enrichments.follow_partitions, progress, lambda: analyst.partitions
+            ),
+            "receiving the triggers of cameras": partial(
+                receive_device_reports, self._bus, devices, partial(_trigger, analyst)
+            ),
+            "sending reports of the analysis": partial(
+                send_effort_reports, self._bus, analyst.effort_report
+            ),
+            "saving the usual activity of cameras": partial(
+                save_thresholds_regularly, self._installation, self._child.name, analyst
+            ),
+        }
+        return analyst
 
-    def _operations(
+    def _add_operations(
         self,
         stack: AsyncExitStack,
         analyst: AnalysisService,
         archive: Archive,
         backfill: BackfillService,
         enrichments: EnrichmentRunner,
-    ) -> list[_Loop]:
+    ) -> None:
         database, name = self._database, f"{self._installation.machine_name}/{self._child.name}"
         worker = OperationWorker(OperationStore(database), name)
         history = StateHistory(database, archive, enrichments.loops[STATES])
@@ -299,7 +325,11 @@ class _AnalystProcess:
         )
         worker.add(OperationKind(ANALYSE_IMPORT_KIND, imports.step, imports.undo))
         listen = partial(self._bus.broadcast(ORDER_TOPIC).listen, lambda _: worker.wake())
-        return [worker.run, listen, pool.yield_to_live_cameras]
+        self._tasks |= {
+            "running operations of the analysis": worker.run,
+            "listening for imports": listen,
+            "putting live cameras before imports": pool.yield_to_live_cameras,
+        }
 
     def _import_workers(
         self, stack: AsyncExitStack, analyst: AnalysisService

@@ -6,6 +6,7 @@ import sys
 from collections.abc import Iterator, Mapping
 from contextlib import AsyncExitStack, contextmanager
 from dataclasses import replace
+from functools import partial
 from typing import override
 
 import uvicorn
@@ -18,9 +19,11 @@ from kilocam.api.routes.tunnel_socket import serve_tunnel_socket
 from kilocam.cameras.exchange.device_report_exchange import receive_device_reports
 from kilocam.cameras.exchange.effort_exchange import receive_effort_reports
 from kilocam.core import CameraKey, ConfigError, now_us, skip_partial_outage
-from kilocam.core.background import align_pause, wait_for_event
+from kilocam.core.background import align_pause, in_background, wait_for_event
+from kilocam.core.bus import Bus
 from kilocam.core.database import PoolLimits, TenantDatabase
 from kilocam.core.languages import use_language
+from kilocam.core.tasks import Work, supervise, supervise_all
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.events import warm_up_search
 from kilocam.events.visibility.mask_access import IncompleteMasks
@@ -31,7 +34,7 @@ from kilocam.recording.evidence import report_stray_clips
 from kilocam.run.installation.installation import API_NAME, Installation
 from kilocam.run.installation.machine_erasures import catch_up_with_erasures
 from kilocam.run.installation.message_schemas import create_bus
-from kilocam.run.roles.api.application import build_application
+from kilocam.run.roles.api.application import ApiApplication, build_application
 from kilocam.run.roles.api.describing import describe_in_idle_time, watch_descriptions
 from kilocam.run.roles.api.known_people import watch_central_link
 from kilocam.run.roles.api.notifying import regional_digest_mailer
@@ -62,7 +65,8 @@ class _Server(uvicorn.Server):
     @override
     async def startup(self, sockets: list[socket.socket] | None = None) -> None:
         await super().startup(sockets)
-        self._serving_https = asyncio.create_task(self._https.run(self._create_protocol))
+        listen = partial(self._https.run, self._create_protocol)
+        self._serving_https = asyncio.create_task(supervise("serving HTTPS", listen))
         self.listening.set()
 
     @override
@@ -121,51 +125,75 @@ async def main(child: RoleProcess) -> None:
         metrics = child.metrics("api")
         application = await build_application(installation, stores, metrics, stack, server)
         watch_descriptions(child.metrics("analyse"), application.describer)
-        work = [
-            stores.masks.run(lambda: _load_masks(stores.fleet)),
-            stores.users.run(),
-            TokenRevoker(stores.fleet.tokens, stores.sessions).run(),
-            receive_device_reports(bus, server.devices),
-            receive_effort_reports(bus, server.efforts),
-            stores.audit_log.run(),
-            stores.operations.worker.run(),
-            application.notifications.run(),
-            application.follower.run(stores.fleet.tenant_ids),
-            application.site_people.run(stores.fleet.tenant_ids),
-            application.site_erasures.run(stores.fleet.tenant_ids),
-            application.erasures.run(stores.fleet.tenant_ids),
-            application.health.run(),
-            application.overview.run(),
-            _choose_decoder(stores.decoders),
-            _warm_up_search(database),
-        ]
-        if is_first:  # it has the machine's vision model
-            work.append(application.alerts.run())
-            work.append(describe_in_idle_time(installation, stores, application.describer))
-            work.append(report_stray_clips(installation.data.evidence, stores.fleet.documents))
+        tasks = _tasks_of_each_process(stores, application, server, bus)
+        if is_first:
+            tasks |= _tasks_of_first_process(installation, stores, application)
             edge, path = installation.settings.edge, installation.data.tunnel_socket
             await stack.enter_async_context(serve_tunnel_socket(application.app, edge, path))
-            work.append(watch_central_link(installation, stores, application.site_people))
-            if installation.settings.mail.host:
-                work.append(regional_digest_mailer(installation.settings, stores).run())
         if shared:
             stack.push_async_callback(shared.leave)
-            work += shared.attach(installation, stores, application)
-        if is_first and not installation.is_shared:
-            if edge.events != "stay" or not edge.has_tunnel:
-                work.append(drop_copies(stores.searches, edge.tenant))
-            if installation.settings.storage.cold:
-                work.append(copy_remaining_clips(application.clips))
-            if shared:
+            tasks |= shared.attach(installation, stores, application)
+            if is_first and not installation.is_shared:
                 await _receive_uploads(installation, stack)
         freeze_garbage_collector()
-        for task in work:
-            stack.callback(asyncio.create_task(task).cancel)
+        await stack.enter_async_context(in_background(supervise_all(tasks)))
         if shared:
             await shared.wait_current()
         config = _config(child, installation, application.app)
         sockets = [_shared_port(config)] if installation.limits.api_processes > 1 else None
         await _serve(child, _Server(config, application.https), sockets, stores, server)
+
+
+def _tasks_of_each_process(
+    stores: ApiStores, application: ApiApplication, server: ApiServer, bus: Bus
+) -> dict[str, Work]:
+    fleet, tenants = stores.fleet, stores.fleet.tenant_ids
+    return {
+        "reading masks": partial(stores.masks.run, partial(_load_masks, fleet)),
+        "reading users": stores.users.run,
+        "following revoked tokens": TokenRevoker(fleet.tokens, stores.sessions).run,
+        "receiving reports of ONVIF devices": partial(receive_device_reports, bus, server.devices),
+        "receiving reports of the analysis": partial(receive_effort_reports, bus, server.efforts),
+        "storing the audit log": stores.audit_log.run,
+        "running operations": stores.operations.worker.run,
+        "sending notifications": application.notifications.run,
+        "fetching notifications from regions": partial(application.follower.run, tenants),
+        "copying known people to sites": partial(application.site_people.run, tenants),
+        "passing erasures on to sites": partial(application.site_erasures.run, tenants),
+        "repeating erasures after a restore": partial(application.erasures.run, tenants),
+        "checking the connections of cameras": application.health.run,
+        "checking the health": application.overview.run,
+        "choosing a video decoder": partial(_choose_decoder, stores.decoders),
+        "preparing searches": partial(_warm_up_search, stores.database),
+    }
+
+
+def _tasks_of_first_process(
+    installation: Installation, stores: ApiStores, application: ApiApplication
+) -> dict[str, Work]:
+    """The first API process of a machine always runs, and has the machine's vision model."""
+    settings, edge = installation.settings, installation.settings.edge
+    tasks: dict[str, Work] = {
+        "checking alerts": application.alerts.run,
+        "describing incidents": partial(
+            describe_in_idle_time, installation, stores, application.describer
+        ),
+        "looking for clips without a case": partial(
+            report_stray_clips, installation.data.evidence, stores.fleet.documents
+        ),
+        "watching the link to the central server": partial(
+            watch_central_link, installation, stores, application.site_people
+        ),
+    }
+    if settings.mail.host:
+        tasks["mailing the digests of regions"] = regional_digest_mailer(settings, stores).run
+    if not installation.is_shared:
+        if edge.events != "stay" or not edge.has_tunnel:
+            drop = partial(drop_copies, stores.searches, edge.tenant)
+            tasks["dropping the alerts of a central server"] = drop
+        if settings.storage.cold:
+            tasks["copying kept clips"] = partial(copy_remaining_clips, application.clips)
+    return tasks
 
 
 async def _receive_uploads(installation: Installation, stack: AsyncExitStack) -> None:

@@ -2,15 +2,14 @@
 
 import asyncio
 import logging
-from collections.abc import Coroutine
 from contextlib import suppress
 from functools import partial
-from typing import Any
 
 from kilocam.analysis.machine_models.model_manager import model_group
 from kilocam.analysis.machine_models.shared_models import SharedModelStatus
 from kilocam.core import CameraKey
 from kilocam.core.bus import Bus
+from kilocam.core.tasks import Tasks, Work
 from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.accounts.shared_revocations import SharedRevocations
 from kilocam.fleet.accounts.token_revocations import forget_revoked_token
@@ -41,8 +40,8 @@ class SharedApiState:
 
     def attach(
         self, installation: Installation, stores: ApiStores, application: ApiApplication
-    ) -> list[Coroutine[Any, Any, None]]:
-        """Share the state of `stores`; returns the work that has to run for it."""
+    ) -> Tasks:
+        """Share the state of `stores`; returns the tasks that have to run for it."""
         peers, users, masks = self.server.peers, stores.users, stores.masks
         self._users = users
         users.share = peers.topic("users", str, users.reload).announce
@@ -52,18 +51,19 @@ class SharedApiState:
         self._revocations.attach(
             stores.sessions.revocations, peers, partial(forget_revoked_token, stores.fleet.tokens)
         )
-        work = [
-            application.servers.run(),
-            self._group.run(),
-            peers.run(),
-            self._revocations.run(),
-            self._models.group.run(),
-            application.limit.run(),
-        ]
+        tasks: dict[str, Work] = {
+            "reporting the state of an API server": application.servers.run,
+            "talking to other API servers": self._group.run,
+            "catching up with other API servers": peers.run,
+            "sharing ended sessions": self._revocations.run,
+            "receiving the models of analysts": self._models.group.run,
+            "sharing the counts of requests": application.limit.run,
+        }
         if installation.is_shared and self.server.is_first:
-            work.append(copy_first_token(installation, stores.fleet.tokens))
-            work.append(self._move_earlier_clips(installation, application.clips))
-        return work
+            tokens, clips = stores.fleet.tokens, application.clips
+            tasks["copying the first token"] = partial(copy_first_token, installation, tokens)
+            tasks["copying kept clips"] = partial(self._move_earlier_clips, installation, clips)
+        return tasks
 
     async def _move_earlier_clips(self, installation: Installation, clips: ClipFiles) -> None:
         """Clips on this machine do not fill the database until another server needs them."""

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from kilocam.alerts.notifications.digest_mailer import DigestMailer
 from kilocam.alerts.outputs.stored_outputs import load_announced_outputs, load_stored_outputs
 from kilocam.cameras.exchange.assignment_file import AssignedCamera, declared_camera
-from kilocam.core import CameraKey, KilocamError, RetryDelay, skip_partial_outage
+from kilocam.core import CameraKey, RetryDelay, skip_partial_outage
 from kilocam.core.background import align_pause
 from kilocam.core.bus import Bus
 from kilocam.core.database import (
@@ -29,6 +29,7 @@ from kilocam.core.database import (
     has_other_keys,
 )
 from kilocam.core.failures import task_failure
+from kilocam.core.tasks import Work, supervise
 from kilocam.events import WindowWriter
 from kilocam.events.reports.digest.daily_digest import DigestService
 from kilocam.events.retention.rule_file import RetentionRuleCopy
@@ -104,12 +105,10 @@ async def main(child: RoleProcess) -> None:
         loop = _ControlLoop(
             child, installation, control, fleet, bus, mail=mail, placement=placement
         )
-        try:
-            await child.until_stopped(
-                loop.work(database), *([placement.run()] if placement else [])
-            )
-        except* KilocamError as errors:  # one line, not the traceback of a group
-            raise errors.exceptions[0] from None
+        vital: dict[str, Work] = {"assigning cameras to recorders": partial(loop.work, database)}
+        if placement:
+            vital["placing cameras on machines"] = placement.run
+        await child.until_stopped({}, vital=vital)
 
 
 class _ControlLoop:
@@ -161,6 +160,10 @@ class _ControlLoop:
         await self._retry(self._migrate_home)
         rules_known = asyncio.Event()
         async with asyncio.TaskGroup() as group:
+
+            def start(name: str, work: Work) -> None:
+                group.create_task(supervise(name, work))
+
             for shard in self._shards:
                 group.create_task(shard.run(rules_known))
             with suppress(TimeoutError):
@@ -168,15 +171,16 @@ class _ControlLoop:
                     await asyncio.gather(*(shard.tried.wait() for shard in self._shards[1:]))
             group.create_task(measure_shards(self._child, self._control))
             await self._retry(self._prepare)
-            group.create_task(self._watch_shards(database))
+            start("checking the places of tenants", partial(self._watch_shards, database))
             if self._installation.settings.mail.host:
-                group.create_task(self._mail.run())
+                start("mailing digests", self._mail.run)
             await self._retry(self._assign)
             rules_known.set()  # retention of events follows that of the cameras
             if not self._installation.is_shared:  # else the process `machine` does it
                 copy = erasure_copy(self._installation, self._control, database, records=True)
-                group.create_task(copy.run())
-            group.create_task(run_tenant_operations(self._control, database, self._installation))
+                start("fetching erasures", copy.run)
+            operate = partial(run_tenant_operations, self._control, database, self._installation)
+            start("moving and erasing tenants", operate)
             while True:
                 await asyncio.sleep(align_pause(1.0))
                 await self._retry(self._assign)
@@ -333,13 +337,17 @@ async def measure_shards(child: RoleProcess, control: ControlDatabase) -> None:
     size = metrics.gauge("size_bytes", "Size of the shard's database.", ("shard",))
     limit = metrics.gauge("max_bytes", "The shard's `max_bytes`, if it is set.", ("shard",))
     tenants = metrics.gauge("tenants", "Tenants on the shard.", ("shard",))
-    while True:
-        for state in (states := await control.survey()):
-            up.labels(state.name).set(not state.problem)
-            if state.is_reachable:
-                size.labels(state.name).set(state.size_bytes)
-            if state.max_bytes:
-                limit.labels(state.name).set(state.max_bytes)
-            if not states[0].problem:
-                tenants.labels(state.name).set(state.tenant_count)
-        await asyncio.sleep(_SURVEY_EVERY_S)
+
+    async def measure() -> None:
+        while True:
+            for state in (states := await control.survey()):
+                up.labels(state.name).set(not state.problem)
+                if state.is_reachable:
+                    size.labels(state.name).set(state.size_bytes)
+                if state.max_bytes:
+                    limit.labels(state.name).set(state.max_bytes)
+                if not states[0].problem:
+                    tenants.labels(state.name).set(state.tenant_count)
+            await asyncio.sleep(_SURVEY_EVERY_S)
+
+    await supervise("measuring the shards", measure)

@@ -20,6 +20,7 @@ from kilocam.core.database import (
     bootstrap,
 )
 from kilocam.core.failures import task_failure
+from kilocam.core.tasks import Work, supervise
 from kilocam.events import (
     EVENTS_TOPIC,
     EventChange,
@@ -106,15 +107,20 @@ class ShardWork:
     async def run(self, rules_known: asyncio.Event) -> None:
         """Work until cancelled. Nothing is deleted before `rules_known` is set."""
         async with asyncio.TaskGroup() as group:
-            group.create_task(self._retry.repeat(self._check, every_s=_CHECK_EVERY_S))
+
+            def start(name: str, work: Work) -> None:
+                group.create_task(supervise(f"{name} in shard {self._shard.name}", work))
+
+            check = partial(self._retry.repeat, self._check, every_s=_CHECK_EVERY_S)
+            start("checking the database", check)
             await self._prepared.wait()
             [outbox] = self._control.outboxes()
-            group.create_task(outbox.run(self._publish, self._publish_together))
+            start("publishing events", partial(outbox.run, self._publish, self._publish_together))
             if self._shard.name != HOME or self._installation.settings.database.url:
-                group.create_task(follow_failovers(self._control))
+                start("watching for a failover", partial(follow_failovers, self._control))
             await rules_known.wait()
-            group.create_task(self._apply_retention_regularly())
-            group.create_task(self._maintain_partitions_regularly())
+            start("deleting old events", self._apply_retention_regularly)
+            start("indexing past days", self._maintain_partitions_regularly)
 
     async def _check(self) -> None:
         try:

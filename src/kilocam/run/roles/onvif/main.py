@@ -17,6 +17,7 @@ from kilocam.cameras.onvif.service.event_writer import CameraEventWriter, EventJ
 from kilocam.cameras.onvif.service.move_guard import MoveGuard
 from kilocam.core import Clock, KilocamError, SystemClock
 from kilocam.core.database import TenantDatabase
+from kilocam.core.tasks import Work
 from kilocam.events.store.camera_faults import CameraFaultStore
 from kilocam.events.store.reported_events import ReportedEventStore
 from kilocam.fleet.control_leases import ControlLeases
@@ -41,12 +42,12 @@ async def main(child: RoleProcess) -> None:
         )
         bus = await stack.enter_async_context(create_bus(child)) if child.config["nats"] else None
         clock: Clock = SystemClock()
-        work = []
+        tasks: dict[str, Work] = {}
         if installation.is_shared:
             correction = ClockCorrection(installation.data.clock_correction)
             await asyncio.to_thread(correction.load)
             clock = CorrectedClock(correction, clock)
-            work.append(correction.follow())
+            tasks["correcting the clock for ONVIF"] = correction.follow
         services = OnvifServices(
             pin_folder=installation.data.certificate_pins,
             clock=clock,
@@ -62,17 +63,17 @@ async def main(child: RoleProcess) -> None:
         journal = EventJournal(installation.data.waiting_detections, services.events)
         await journal.load()
         _show_metrics(child, services)
-        work += [
-            services.events.run(),
-            journal.run(),
-            guard.run(),
-            _follow_assignments(installation, cameras),
-            _report(child, services),
-        ]
+        tasks |= {
+            "storing the detections of cameras": services.events.run,
+            "saving detections that wait": journal.run,
+            "stopping overdue moves of cameras": guard.run,
+            "following the ONVIF cameras": partial(_follow_assignments, installation, cameras),
+            "reporting the state of ONVIF": partial(_report, child, services),
+        }
         if bus is not None:
-            work.append(services.reports.run(bus))
+            tasks["sending reports of ONVIF devices"] = partial(services.reports.run, bus)
         try:
-            await child.until_stopped(*work)
+            await child.until_stopped(tasks)
         finally:
             await cameras.assign(())
         with suppress(KilocamError, TimeoutError):

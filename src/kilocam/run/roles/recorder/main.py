@@ -9,6 +9,7 @@ import logging
 import sys
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
+from functools import partial
 from importlib import import_module
 from pathlib import Path
 from random import Random
@@ -32,6 +33,7 @@ from kilocam.core import (
 from kilocam.core.background import align_pause, poll_in_thread
 from kilocam.core.failures import LastingFailure
 from kilocam.core.machine.heap import keep_freed_memory
+from kilocam.core.tasks import Tasks, Work
 from kilocam.events.retention.rule_store import size_in_settings
 from kilocam.fleet import AddressCipher, Keyring
 from kilocam.fleet.settings.stored_settings import SettingsState
@@ -130,27 +132,26 @@ async def _record(
     status = CameraStatusWriter(data.camera_status(child.name), writer.not_stored, writer.trouble)
     freeze_garbage_collector()
     keep_freed_memory()
+    tasks: dict[str, Work] = {
+        "applying the retention rules": retention.run,
+        "reporting the state of a recorder": partial(_report, child, cameras, writer),
+        "writing the states of cameras": partial(status.run, cameras),
+    }
+    if publisher is not None:
+        tasks["announcing footage to the analysis"] = partial(publisher.run, writer)
+    if correction is not None:
+        tasks["correcting the clock of a recorder"] = correction.follow
+    vital: Tasks = {
+        "recording cameras": ingest.run,
+        "following the assigned cameras": partial(
+            _follow_assignment, child.name, installation, cameras, writer, retention
+        ),
+        "following the folders for footage": partial(
+            _follow_folders, installation, writer, server, retention, publisher
+        ),
+    }
     try:
-        async with asyncio.TaskGroup() as group:
-            tasks = [
-                group.create_task(ingest.run()),
-                group.create_task(
-                    _follow_assignment(child.name, installation, cameras, writer, retention)
-                ),
-                group.create_task(retention.run()),
-                group.create_task(
-                    _follow_folders(installation, writer, server, retention, publisher)
-                ),
-                group.create_task(_report(child, cameras, writer)),
-                group.create_task(status.run(cameras)),
-            ]
-            if publisher is not None:
-                tasks.append(group.create_task(publisher.run(writer)))
-            if correction is not None:
-                tasks.append(group.create_task(correction.follow()))
-            await child.stopping.wait()
-            for task in tasks:
-                task.cancel()
+        await child.until_stopped(tasks, vital=vital)
     finally:
         await pipelines.close()
         await server.close()

@@ -6,6 +6,7 @@ import json
 from collections.abc import AsyncGenerator, AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from typing import cast, override
+from unittest.mock import Mock
 
 import pytest
 from tests.fakes.listening import listening
@@ -21,7 +22,6 @@ from kilocam.core.bus import (
 from kilocam.core.bus.key_value import KeyValueChange, KeyValueStore, KeyValueSynced
 from kilocam.core.bus.lease_table import LeaseValue
 from kilocam.core.bus.leases import LeaseSet
-from kilocam.core.bus.task_restarter import TaskRestarter
 
 pytestmark = pytest.mark.asyncio
 
@@ -30,33 +30,6 @@ async def until(condition: Callable[[], bool]) -> None:
     async with asyncio.timeout(5):
         while not condition():
             await asyncio.sleep(0.005)
-
-
-@asynccontextmanager
-async def running(work: asyncio.Task[None]) -> AsyncIterator[None]:
-    try:
-        yield
-    finally:
-        work.cancel()
-        await asyncio.wait([work])
-
-
-async def test_failed_or_ended_task_is_counted_and_restarted() -> None:
-    restarter, runs = TaskRestarter(wait_s=0.001), 0
-
-    async def work() -> None:
-        nonlocal runs
-        runs += 1
-        if runs == 1:
-            raise KeyError("an odd answer")
-        if runs > 2:
-            await asyncio.Event().wait()
-
-    task = asyncio.create_task(restarter.run_forever("work", work))
-    async with running(task):
-        await until(lambda: runs == 3)
-        assert restarter.restart_count == 2
-    assert task.cancelled()
 
 
 class MalformedAnswerServer:
@@ -151,9 +124,9 @@ class FailingKeyValueStore(KeyValueStore[LeaseValue]):
 async def test_lease_holder_recovers_from_malformed_answers(
     failure: Exception,
 ) -> None:
-    bucket, restarter = FailingKeyValueStore(), TaskRestarter(wait_s=0.01)
+    bucket, on_restart = FailingKeyValueStore(), Mock()
     bucket.broken_watches = 1
-    leases = LeaseSet(bucket, holder="a", ttl_s=0.4, partitions=1, restarter=restarter)
+    leases = LeaseSet(bucket, holder="a", ttl_s=0.4, partitions=1, on_restart=on_restart)
     async with asyncio.timeout(10), leases:
         assert await leases.next() == LeaseGranted(0, 1)
         bucket.failure = failure
@@ -161,7 +134,7 @@ async def test_lease_holder_recovers_from_malformed_answers(
         bucket.failure = None
         assert await leases.next() == LeaseGranted(0, 2)
     assert bucket.watches == 2
-    assert restarter.restart_count >= 1
+    assert on_restart.call_count >= 1
 
 
 class SlowKeyValueStore(FailingKeyValueStore):
@@ -193,8 +166,8 @@ class SlowKeyValueStore(FailingKeyValueStore):
 
 
 async def test_release_during_revocation_causes_no_failure() -> None:
-    bucket, restarter = SlowKeyValueStore(), TaskRestarter(wait_s=0.01)
-    leases = LeaseSet(bucket, holder="a", ttl_s=0.4, partitions=4, restarter=restarter)
+    bucket, on_restart = SlowKeyValueStore(), Mock()
+    leases = LeaseSet(bucket, holder="a", ttl_s=0.4, partitions=4, on_restart=on_restart)
     async with asyncio.timeout(10), leases:
         assert {type(await leases.next()) for _ in range(4)} == {LeaseGranted}
         bucket.joined.set()
@@ -206,4 +179,4 @@ async def test_release_during_revocation_causes_no_failure() -> None:
         await leases.release(other)
         bucket.taken.set()
         await asyncio.sleep(0.05)
-        assert restarter.restart_count == 0
+        assert on_restart.call_count == 0
