@@ -18,7 +18,7 @@ from kilocam.core.types.geometry import Box, Point
 _DIGITS = 12
 """A coordinate that is turned and turned back is the same number again."""
 _POINT_FIELDS = ("polygon", "line", "image")
-_SWITCH_US = 15_000_000
+SWITCH_US = 15_000_000
 """A recorder takes a changed rotation within this time."""
 
 
@@ -141,7 +141,7 @@ def _covers_picture(mask: tuple[Point, ...]) -> bool:
 
 
 def _is_changed_since(mask: tuple[Point, ...] | str, at_us: int) -> bool:
-    return isinstance(mask, RotatedMask) and at_us < mask.history.changed_us + _SWITCH_US
+    return isinstance(mask, RotatedMask) and at_us < mask.history.changed_us + SWITCH_US
 
 
 def _places(
