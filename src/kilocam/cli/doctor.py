@@ -269,13 +269,11 @@ def examine_models(
 
 
 def examine_speech(choice: SpeechModelChoice, language: str) -> CheckResult:
-    """Check that a speech model is installed, and that it knows the site's language."""
+    """Check that a speech model is installed."""
     try:
         manifest = load_manifest(choice.name, choice.directory)
     except ModelError as error:
         return _bad_model("speech", error)
-    if problem := choice.language_problem(language):
-        return _bad_model("speech", ModelError(problem))
     text = f'{manifest.reference} transcribes the language "{language}"'
     return CheckResult(name="speech", ok=True, text=text)
 

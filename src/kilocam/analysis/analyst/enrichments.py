@@ -177,8 +177,6 @@ def _text(parts: EnrichmentParts) -> Iterator[Enrichment]:
 def _audio(parts: EnrichmentParts) -> Enrichment:
     models, language = models_directory(), parts.settings.site.language
     speech = SpeechModelChoice(models, parts.settings.analysis.speech_model)
-    if problem := speech.language_problem(language):
-        _log.warning("%s", problem)
     pool = _pool("listen", speech.configured, turns=parts.turns)
     service = AudioService(
         parts.sound,
