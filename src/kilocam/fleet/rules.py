@@ -13,7 +13,7 @@ from itertools import groupby
 from operator import itemgetter
 from typing import Any
 
-from kilocam.core import ConfigError
+from kilocam.core import CameraKey, ConfigError, now_us
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.camera_rules import (
@@ -31,6 +31,7 @@ from kilocam.core.types.camera_rules import (
 )
 from kilocam.core.types.object_classes import PACKAGE
 from kilocam.core.types.object_filters import ObjectFilters
+from kilocam.core.types.turned_away import TurnedAway, masks_during
 from kilocam.fleet.camera_rotation import add_rotations, load_rotations
 from kilocam.fleet.camera_rows import lock_camera_row
 from kilocam.fleet.documents import Document, DocumentStore
@@ -44,6 +45,7 @@ from kilocam.fleet.event_sourcing import (
 )
 from kilocam.fleet.names.zone_name import ZoneName
 from kilocam.fleet.types import StoredRule
+from kilocam.fleet.views.store import load_all_turned_away, load_redaction_rows, load_turned_away
 
 _SQL = load_queries("kilocam.fleet")
 
@@ -115,6 +117,24 @@ async def load_camera_rules(transaction: Transaction, tenant: str, camera: str) 
     machine does not know their time zone.
     """
     return _parse_rows(camera, await transaction.fetch(_SQL["rules"], tenant, camera))
+
+
+async def load_masks_by_camera(transaction: Transaction, tenant: str) -> Mapping[str, Redactions]:
+    """`CameraRuleStore.masks_by_camera` in a transaction of the tenant.
+
+    It takes two statements, and more only for cameras that have or had a rotation.
+    """
+    rows = await load_redaction_rows(transaction, tenant)
+    found: dict[str, Redactions] = {}
+    for (camera, is_rotated), own in groupby(rows, itemgetter("camera", "is_rotated")):
+        if is_rotated:
+            found[camera] = await _load_redactions(transaction, tenant, camera)
+        else:
+            rules = (StoredRule(**{k: v for k, v in e.items() if k != "is_rotated"}) for e in own)
+            found[camera] = tuple(each for rule in rules for each in _rule_redactions(camera, rule))
+    for camera, times in (await load_all_turned_away(transaction, tenant, rows)).items():
+        found[camera] += (TurnedAway(times),)
+    return found
 
 
 async def load_analysis_rules(
@@ -226,15 +246,23 @@ class CameraRuleStore:
         return sorted({row["camera"] for row in rows}), zones
 
     async def masks(self, tenant: str, camera: str) -> Redactions:
-        """The masks and blurs of a camera, also of a removed one."""
+        """The masks and blurs of a camera, also of a removed one, for all of its footage.
+
+        If it was ever turned away from them, a `TurnedAway` follows; see `masks_during`.
+        """
         async with tenant_transaction(self._database, tenant) as transaction:
-            return await _load_redactions(transaction, tenant, camera)
+            drawn = await _load_redactions(transaction, tenant, camera)
+            times = await load_turned_away(transaction, CameraKey(tenant, camera)) if drawn else ()
+        return (*drawn, TurnedAway(times)) if times else drawn
+
+    async def present_masks(self, tenant: str, camera: str) -> Redactions:
+        """What is hidden in the picture that a camera has now."""
+        return masks_during(await self.masks(tenant, camera), now_us())
 
     async def masks_by_camera(self, tenant: str) -> Mapping[str, Redactions]:
-        """The masks and blurs of a tenant, by camera."""
+        """The same as `masks` for all cameras of a tenant that have any."""
         async with tenant_transaction(self._database, tenant) as transaction:
-            cameras = [r["camera"] for r in await transaction.fetch(_SQL["masked"], tenant)]
-            return {name: await _load_redactions(transaction, tenant, name) for name in cameras}
+            return await load_masks_by_camera(transaction, tenant)
 
     async def rotations(self, tenant: str) -> Mapping[str, int]:
         """The rotations other than 0 for which rules are stated, also of removed cameras."""

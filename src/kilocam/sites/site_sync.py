@@ -22,6 +22,7 @@ from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import CameraRuleStore, DocumentStore
 from kilocam.fleet.fleet import load_cameras_without_address
 from kilocam.fleet.site_cameras import find_last_added_camera, load_switches
+from kilocam.fleet.views.store import ViewStore
 from kilocam.recording.log import Archive, coverage_records
 from kilocam.sites.central_client import CentralClient, UnknownCall
 from kilocam.sites.event_deliveries import Residency
@@ -74,6 +75,19 @@ class LocalSiteStatus:
 
     async def cameras(self) -> Sequence[Mapping[str, object]]:
         """The state of each camera, and the masks of all cameras, including removed ones."""
+        states = await self._camera_states()
+        if not any(each["hides"] for each in states):
+            return states
+        try:
+            times = await ViewStore(self._database).turned_away(self._tenant)
+        except KilocamError:  # the central server keeps the old masks and times
+            return [{**each, "hides": None} for each in states if each["state"] != "removed"]
+        return [
+            {**each, "turned_away": times[str(each["id"])]} if each["id"] in times else each
+            for each in states
+        ]
+
+    async def _camera_states(self) -> Sequence[Mapping[str, object]]:
         figures = await self._cameras.figures()
         found = {key.camera: each for key, each in figures.items() if key.tenant == self._tenant}
         masks: _Masks | None = None

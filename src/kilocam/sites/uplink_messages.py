@@ -37,6 +37,10 @@ class SiteCameraIn(ApiModel):
         list[dict[str, Any]] | None,
         Field(max_length=64, description="Masks and blurs. Null: unknown at the moment."),
     ] = None
+    turned_away: Annotated[
+        tuple[tuple[Micro, Micro], ...],
+        Field(max_length=2000, description="The times at which `hides` did not fit."),
+    ] = ()
 
 
 class OrderProgress(ApiModel):

@@ -22,19 +22,23 @@ from kilocam.core import (
 )
 from kilocam.core.cache import Cache
 from kilocam.core.database import TenantDatabase
+from kilocam.core.failures import LastingFailure
 from kilocam.core.types.reported_status import (
     CameraFault,
     CameraStatusSource,
     ReportedCameraStatus,
     offline_reason,
 )
+from kilocam.core.types.turned_away import OPEN_END_US
 from kilocam.events import CameraFaultStore
 from kilocam.events.kinds.reported_events import FaultLabel, FaultVerdict
+from kilocam.fleet.views.store import ViewStore
 from kilocam.fleet.watched_cameras import load_watched_cameras
 from kilocam.recording.playback import FootageTimeline
 
 _CHECK_S = 3.0, 7.0
 """The interval varies, or each sample of a bit rate could miss the camera's key frame."""
+_TURNED_AWAY_US = 300 * SECOND_US
 _SAVE_RATES_US = 300 * SECOND_US
 _LOOK_BACK_US = 300 * SECOND_US, 7 * 86_400 * SECOND_US
 _LOOK_AGAIN_US = 300 * SECOND_US
@@ -146,12 +150,27 @@ class CameraHealthMonitor:
                 await self._read_lasting(tenant)
                 if await self._is_checker(tenant):
                     await self._check_tenant(tenant, statuses)
+                    await self._report_turned_away(tenant, statuses)
                 else:
                     self._tenants.pop(tenant, None)
             except KilocamError as error:
                 failure = error
         if failure is not None:
             raise failure
+
+    async def _report_turned_away(self, tenant: str, statuses: _Statuses) -> None:
+        """Tell Health of cameras that viewers have not seen for longer than a turn takes."""
+        for camera, times in (await ViewStore(self._database).turned_away(tenant)).items():
+            start_us, end_us = times[-1]
+            is_long = self._clock.wall_us() - start_us >= _TURNED_AWAY_US
+            if end_us == OPEN_END_US and is_long and CameraKey(tenant, camera) in statuses:
+                LastingFailure(
+                    "turned_away", "cameras", tenant=tenant, camera=camera, after_s=0
+                ).report(
+                    "its masks were drawn in another view, so viewers get no picture and no "
+                    "events; turn it back, or confirm that the masks fit",
+                    valid_s=3 * max(_CHECK_S),
+                )
 
     async def _read_lasting(self, tenant: str) -> None:
         faults = *await self._store.lasting(tenant), *self._region_faults(tenant)

@@ -53,8 +53,10 @@ _ANSWER_S = 10.0
 _MAX_EVENT_AGE_US = 60 * SECOND_US
 _MAX_FAULT_AGE_US = 360 * SECOND_US
 """Some faults count only after five minutes."""
-_TURN_US = 30 * SECOND_US
-"""After a turn, everything in the picture is new for so long."""
+TURN_STAY_S = 30
+"""A camera turns back so long after the last alert that has turned it."""
+_TURN_US = (TURN_STAY_S + 30) * SECOND_US
+"""After the turn and after the way back, everything in the picture is new for a while."""
 _NOT_IN_PICTURE = ("doorbell", "input")
 _NOT_TURNED = "the camera was not turned: "
 

@@ -46,7 +46,7 @@ class EnrichmentSwitches:
 
     async def masks(self, key: CameraKey) -> Redactions:
         """The masks of a camera."""
-        return await CameraRuleStore(self._database).masks(key.tenant, key.camera)
+        return await CameraRuleStore(self._database).present_masks(key.tenant, key.camera)
 
     async def transcribes(self, key: CameraKey) -> bool:
         """Whether speech recognition is switched on."""

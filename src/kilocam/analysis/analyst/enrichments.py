@@ -304,7 +304,7 @@ def parcel_enrichment(
         decoder=decoder,
         areas_of=areas_of,
         is_installed=partial(is_installed, DESCRIPTION_MODEL, models),
-        masks_of=lambda key: rules.masks(*key),
+        masks_of=lambda key: rules.present_masks(*key),
         corrections_of=corrections_of,
         load_objects=partial(read_objects, database),
         sink=store,

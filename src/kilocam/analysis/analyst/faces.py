@@ -50,7 +50,7 @@ class StoredFaces(EventFaceStore):
 
     async def load_masks(self, key: CameraKey) -> Redactions:
         """The masks of a camera."""
-        return await CameraRuleStore(self._database).masks(key.tenant, key.camera)
+        return await CameraRuleStore(self._database).present_masks(key.tenant, key.camera)
 
     async def load_objects(self, key: CameraKey, from_us: int, to_us: int) -> list[Contribution]:
         """The stored detections of the windows in a range."""

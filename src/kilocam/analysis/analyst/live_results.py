@@ -2,6 +2,7 @@
 
 import logging
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import override
 
 from kilocam.analysis import PIPELINE_VERSION
@@ -25,6 +26,8 @@ from kilocam.events.kinds.analysis_results import (
 from kilocam.events.kinds.reported_events import FaultVerdict
 from kilocam.fleet import FleetNotFound
 from kilocam.fleet.rules import find_cameras_with_rules, load_camera_rules
+from kilocam.fleet.views.history import ViewHistory
+from kilocam.fleet.views.store import ViewStore
 from kilocam.fleet.watched_cameras import load_watched_cameras
 
 _log = logging.getLogger(__name__)
@@ -71,7 +74,7 @@ class LiveResultStorage(WindowWriter):
 
 def picture_health_service(database: TenantDatabase) -> PictureHealthService:
     """The service; it stores no faults of cameras with `health = false`."""
-    store = CameraFaultStore(database)
+    store, views = CameraFaultStore(database), ViewStore(database)
 
     async def save(tenant: str, verdicts: Sequence[FaultVerdict]) -> Sequence[FaultVerdict]:
         try:
@@ -79,11 +82,21 @@ def picture_health_service(database: TenantDatabase) -> PictureHealthService:
             if any(each.is_present for each in verdicts):
                 watched = await load_watched_cameras(database, tenant)
                 verdicts = [e for e in verdicts if e.key.camera in watched or not e.is_present]
-            return await store.apply(tenant, verdicts)
+            turned = await store.apply(tenant, verdicts)
+            for each in verdicts:
+                if each.label == "moved" and each not in turned:
+                    await views.change(each.key, partial(_note_shift, each))
         except FleetNotFound, EventsNotFound:
             return ()  # the tenant was deleted
         except (ResultRejected, InvalidEventRequest) as error:
             _log.warning("tenant %s: faults of pictures cannot be stored: %s", tenant, error)
             return ()
+        return turned
 
     return PictureHealthService(save, store)
+
+
+def _note_shift(moved: FaultVerdict, history: ViewHistory) -> ViewHistory:
+    if moved.is_present:
+        return history.shift(moved.since_us)
+    return history.end_shift(moved.since_us, moved.view_since_us)

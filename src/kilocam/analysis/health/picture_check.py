@@ -241,6 +241,7 @@ class PictureCheck:
             since_us=since_us,
             at_us=self._at_us,
             text=_TEXTS[label],
+            view_since_us=self._usual.since_us if self._usual else 0,
         )
         return self.verdicts[label]
 

@@ -77,3 +77,5 @@ class FaultVerdict:
     at_us: int
     text: str = ""
     """What was measured."""
+    view_since_us: int = 0
+    """For a fault of the picture: since when the camera has had its usual view; 0 if unknown."""

@@ -13,9 +13,9 @@ union all
 select distinct camera, null::bigint, false from rule
 where tenant = $1 and definition->>'kind' = 'mask';
 
--- name: away
--- The masked cameras that have had several views.
-select id as camera from document d
-where tenant = $1 and kind = $2 and (data->'changes' <> '[]' or data->'of_site' <> '[]')
-  and exists (
-    select from rule where tenant = $1 and camera = d.id and definition->>'kind' = 'mask');
+-- name: redactions
+-- The masks and blurs of all cameras, each with whether its camera has ever had a rotation.
+select camera, name, definition, version, updated as updated_us, exists (
+    select from fleet_event where tenant = $1 and aggregate = 'camera/' || rule.camera
+      and data->'options'->>'rotation' <> '0') as is_rotated
+from rule where tenant = $1 and definition->>'kind' in ('mask', 'blur') order by camera, name;

@@ -4,8 +4,8 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
-from kilocam.core import CameraKey
-from kilocam.core.database import TenantDatabase, Transaction
+from kilocam.core import CameraKey, group_values
+from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.turned_away import TimeRanges
 from kilocam.fleet.documents import change_document, list_documents, put_document
@@ -68,10 +68,24 @@ class ViewStore:
     async def turned_away(self, tenant: str) -> dict[str, TimeRanges]:
         """The times at which their masks did not fit, of the cameras that have any."""
         async with tenant_transaction(self._database, tenant) as transaction:
-            rows = await transaction.fetch(_SQL["away"], tenant, ViewHistory.KIND)
-            keys = [CameraKey(tenant, row["camera"]) for row in rows]
-            found = {key.camera: await load_turned_away(transaction, key) for key in keys}
-        return {camera: times for camera, times in found.items() if times}
+            rows = await load_redaction_rows(transaction, tenant)
+            return await load_all_turned_away(transaction, tenant, rows)
+
+
+async def load_redaction_rows(transaction: Transaction, tenant: str) -> Sequence[Row]:
+    """The masks and blurs of all cameras of a tenant, ordered by camera."""
+    return await transaction.fetch(_SQL["redactions"], tenant)
+
+
+async def load_all_turned_away(
+    transaction: Transaction, tenant: str, rules: Sequence[Row]
+) -> dict[str, TimeRanges]:
+    """`ViewStore.turned_away` for the result of `load_redaction_rows`, with one statement."""
+    masks_us = group_values(
+        (row["camera"], row["updated_us"]) for row in rules if row["definition"]["kind"] == "mask"
+    )
+    found = await list_documents(transaction, tenant, ViewHistory, [*masks_us]) if masks_us else []
+    return {each.id: times for each in found if (times := each.turned_away(masks_us[each.id]))}
 
 
 async def load_turned_away(transaction: Transaction, key: CameraKey) -> TimeRanges:

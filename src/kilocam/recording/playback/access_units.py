@@ -110,10 +110,12 @@ class TimedAccessUnitReader:
         wanted = [tracks.video]
         if tracks.sound is not None and self._sound:
             wanted.append(tracks.sound)
-        if self._transcoders is not None:
-            self._transcoding = BrowserTranscoder(tracks, self._transcoders, self._view, self._use)
         packets = AccessUnitReader(wanted, decodable_only=self._decodable_only)
         self._reader = FootageReader(packets, tracks.video.clock_rate)
+        if self._transcoders is not None:
+            self._transcoding = BrowserTranscoder(
+                tracks, self._transcoders, self._view, self._use, self._reader.wall_us
+            )
 
     def _units(self, units: Iterable[AccessUnit]) -> list[TimedAccessUnit]:
         return self._with_wall_time(self._transcoding.push(units) if self._transcoding else units)

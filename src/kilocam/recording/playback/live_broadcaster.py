@@ -7,12 +7,14 @@ the viewer continues at the next key frame. Other viewers do not wait.
 import asyncio
 import logging
 from collections import deque
-from collections.abc import AsyncGenerator, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 from contextlib import aclosing
 from typing import Self
 
 from kilocam.core import SECOND_US, CameraKey, KilocamError
 from kilocam.core.background import wait_for_event
+from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.turned_away import turned_away_times
 from kilocam.media.codecs import UNALTERED_VIEW, ViewOptions
 from kilocam.recording.playback.av_sync_cache import AvSyncCache
 from kilocam.recording.playback.browser_transcoding import TranscoderPool
@@ -30,6 +32,7 @@ from kilocam.recording.playback.live_muxer import LiveFormats, LiveMuxer, LiveSa
 from kilocam.recording.types.erasures import NO_ERASURES, ErasureList
 
 QUEUE_BYTES = 8 << 20
+_TURN_CHECK_S = 1.0
 IDLE_S = 30.0
 _log = logging.getLogger(__name__)
 
@@ -245,7 +248,9 @@ class LiveBroadcaster:
         sync: AvSyncCache,
         transcoders: TranscoderPool | None = None,
         erasures: ErasureList = NO_ERASURES,
+        masks: Callable[[CameraKey], Awaitable[Redactions]] | None = None,
     ) -> None:
+        self._masks = masks
         self._erasures = erasures
         self._source = source
         self._sync = sync
@@ -296,6 +301,7 @@ class LiveBroadcaster:
             await camera.join(viewer, wanted)
             async with aclosing(viewer.messages(idle_s)) as messages:
                 async for message in messages:
+                    await self._hold_back_after_turn(key, view)
                     yield message
         finally:
             camera.leave(viewer, wanted)
@@ -303,6 +309,13 @@ class LiveBroadcaster:
                 if self._cameras.get(name) is camera:
                     del self._cameras[name]
                 await _stop(camera)
+
+    async def _hold_back_after_turn(self, key: CameraKey, view: ViewOptions) -> None:
+        """A viewer's access check ends an outdated view only seconds later: too late for a turn."""
+        if self._masks is not None and view.hidden:
+            known = turned_away_times(view.hidden)
+            while turned_away_times(await self._masks(key)) != known:  # noqa: ASYNC110 - a cache has no event
+                await asyncio.sleep(_TURN_CHECK_S)
 
     async def _pump(self, key: CameraKey, view: ViewOptions, camera: _WatchedCamera) -> None:
         muxer = LiveMuxer(self._sync, self._transcoders, view)

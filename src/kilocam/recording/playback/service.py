@@ -15,6 +15,7 @@ from pathlib import Path
 from kilocam.core import HOUR_US, MINUTE_US, CameraKey, Clock, Span, SystemClock, format_time
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.turned_away import masks_during
 from kilocam.media.codecs import (
     UNALTERED_VIEW,
     DecoderFactory,
@@ -117,7 +118,7 @@ class Playback:
         self._cache = FootageCache(source, transcoders)
         self._masks = masks
         self._live = LiveBroadcaster(
-            follow, self._cache.sync, self._cache.transcoders, self._cache.erasures
+            follow, self._cache.sync, self._cache.transcoders, self._cache.erasures, masks
         )
         self._webrtc = WebRtcSessions(self._live)
         self._files = ClipFileCache()
@@ -260,7 +261,7 @@ class Playback:
         seen = masked_view(await self._masks(key))
         if seen.masks != view.masks:
             raise NoSuchSegment(f"camera {key}: its masks have changed; load the playlist again")
-        return replace(view, hidden=seen.hidden)
+        return replace(view, hidden=masks_during(seen.hidden, segment.start_us, segment.end_us - 1))
 
     async def snapshot(
         self,

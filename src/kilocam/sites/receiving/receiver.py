@@ -82,7 +82,7 @@ class SiteReceiver:
     async def report(self, caller: Caller, given: SiteReport) -> SiteAnswer:
         """Store the report, add new cameras, and return the open requests."""
         tenant, site = caller.tenant, _site(caller)
-        hides = ascii([(camera.id, camera.hides) for camera in given.cameras])
+        hides = ascii([(each.id, each.hides, each.turned_away) for each in given.cameras])
         masks = hashlib.sha256(hides.encode()).hexdigest()[:16]
         await self._sharing.admit(replace(_turn(caller, given), machine=given.machine, masks=masks))
         removed = {each.id: each.hides or [] for each in given.cameras if each.state == "removed"}
@@ -97,6 +97,10 @@ class SiteReceiver:
                 await self._sites.sync_masks(
                     tenant, local_ids[camera.id], camera.hides, actor=caller.actor
                 )
+        for camera in given.cameras:
+            if camera.hides:
+                id_ = local_ids.get(camera.id, f"{site}-{camera.id}")
+                await self._sites.sync_turns(tenant, id_, camera.turned_away)
         if given.allow != "none":  # other sites leave out the cameras that are switched off
             enabled = {local_ids[camera.id]: camera.state != "off" for camera in present}
             await self._sites.sync_switches(tenant, site, enabled, actor=caller.actor)
@@ -252,7 +256,7 @@ def _turn(caller: Caller, message: SiteMessage) -> SiteTurn:
 
 
 def _reported_status(camera: SiteCameraIn) -> ReportedCameraStatus:
-    figures = ReportedCameraStatus(**camera.model_dump(exclude={"id", "hides"}))
+    figures = ReportedCameraStatus(**camera.model_dump(exclude={"id", "hides", "turned_away"}))
     if figures.reason == IMPORTED_REASON:  # sent as `off`, which servers of all releases know
         return replace(figures, state=IMPORTED_STATE)
     return replace(figures, state="at_site") if figures.state == "recording" else figures

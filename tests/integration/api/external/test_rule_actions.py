@@ -106,7 +106,7 @@ async def test_camera_turns_for_news_but_not_for_its_own_motion(api, monkeypatch
         assert "too long ago" in await deliver(api, ann, 1)
         await ring(api)
         assert (await deliver(api, ann, 2), turn_count(camera)) == ("", 1)
-        for number, after_s, turns in ((3, 2, 1), (4, 31, 2)):
+        for number, after_s, turns in ((3, 2, 1), (4, 35, 1), (5, 61, 2)):
             start_us = at_us + after_s * 1_000_000
             motion = ReportedEvent(
                 key=GATE,

@@ -7,6 +7,7 @@ from pydantic import Field
 
 from kilocam.alerts.notifications import Presence, RuleConditions
 from kilocam.alerts.notifications.condition_targets import Obstacle
+from kilocam.alerts.notifications.rule_actions import TURN_STAY_S
 from kilocam.alerts.notifications.rule_editor import (
     OneNotificationRule,
     PutNotificationRule,
@@ -281,9 +282,11 @@ class PresetCalls:
         return [(each.preset, each.name) for each in found.items]
 
     async def go_to_preset(self, caller: Caller, camera: str, preset: str) -> None:
-        """Turn a camera."""
-        await self._call(caller, "go_to_preset", id=camera, preset=preset)
+        """Turn a camera for `TURN_STAY_S`."""
+        await self._call(
+            caller, "go_to_preset", id=camera, preset=preset, return_after_s=TURN_STAY_S
+        )
 
-    async def _call(self, caller: Caller, name: str, **values: str) -> object:
+    async def _call(self, caller: Caller, name: str, **values: object) -> object:
         called = self.catalogue[name]
         return await called.call(called.authorise(caller, values), called.takes(**values))

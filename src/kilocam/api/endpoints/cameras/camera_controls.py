@@ -1,7 +1,7 @@
 """Endpoints that turn a camera: pan, tilt, zoom and presets.
 
-All need the role operator for the camera. Masks are fixed in the picture, so whoever turns a camera
-can look behind them, and operators may do that anyway. None is a tool for language models.
+All need the role operator for the camera. Masks are fixed in the picture, so viewers get none of it
+while the camera is turned away from them. None is a tool for language models.
 """
 
 from dataclasses import asdict
@@ -66,6 +66,15 @@ class OnePreset(OneObject):
     """A preset of a camera."""
 
     preset: Annotated[str, Field(max_length=MAX_NAME_CHARS, description="From `list_presets`.")]
+
+
+class GoToPreset(OnePreset):
+    """The preset to which a camera turns."""
+
+    return_after_s: Annotated[
+        float | None,
+        Field(ge=1, le=3600, description="It turns back then, unless an operator has turned it."),
+    ] = None
 
 
 class PresetOut(ApiModel):
@@ -183,10 +192,12 @@ class CameraControlEndpoints(EndpointSet):
         reach=Reach.CAMERA,
         runs="at_site",
     )
-    async def go_to_preset(self, caller: Caller, given: OnePreset) -> PresetOut:
+    async def go_to_preset(self, caller: Caller, given: GoToPreset) -> PresetOut:
         """Start the way to a preset."""
-        key = _key(caller, given)
-        return _shown(await self._controls.go_to_preset(key, given.preset, caller.actor))
+        preset = await self._controls.go_to_preset(
+            _key(caller, given), given.preset, caller.actor, return_after_s=given.return_after_s
+        )
+        return _shown(preset)
 
     @endpoint(
         name="remove_preset",

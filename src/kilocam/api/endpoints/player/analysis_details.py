@@ -7,10 +7,11 @@ from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.events.events import SightOut
-from kilocam.core import MINUTE_US, Span, format_time
+from kilocam.core import MINUTE_US, Span, format_time, parse_time
 from kilocam.core.types.api_model import ApiModel, RangeIn, SpanOut
-from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.geometry import Box, overlaps
+from kilocam.core.types.camera_rules import Redactions, touches_mask
+from kilocam.core.types.geometry import Box
+from kilocam.core.types.turned_away import masks_during
 from kilocam.events.kinds.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
 from kilocam.events.kinds.analysis_results import SkipReason
 from kilocam.events.reports.timeline.event_timeline import EventTimeline, ObjectTrack
@@ -118,17 +119,16 @@ class AnalysisDetailEndpoints(EndpointSet):
 
 def redact_details(details: AnalysisDetailsOut, hidden: Redactions) -> AnalysisDetailsOut:
     """Leave out whatever touches a mask. A blur hides no position, so it changes nothing."""
-    masks = [each for each in hidden if not isinstance(each, str)]
-    if not masks:
+    if all(isinstance(each, str) for each in hidden):
         return details
 
-    def is_shown(box: Sequence[float]) -> bool:
+    def is_shown(box: Sequence[float], at: str) -> bool:
         x, y, width, height = box
-        return not any(overlaps(mask, (x, y, width, height)) for mask in masks)
+        return not touches_mask((x, y, width, height), masks_during(hidden, parse_time(at)))
 
     def redact_picture(picture: AnalysedPictureOut) -> AnalysedPictureOut:
-        motion = list(filter(is_shown, picture.motion))
-        boxes = [each for each in picture.boxes if is_shown(each.box)]
+        motion = [each for each in picture.motion if is_shown(each, picture.at)]
+        boxes = [each for each in picture.boxes if is_shown(each.box, picture.at)]
         # A run of the detector without a visible cause would tell of motion under a mask.
         has_run = picture.detector_ran and bool(motion or boxes)
         return AnalysedPictureOut(at=picture.at, motion=motion, detector_ran=has_run, boxes=boxes)
@@ -136,7 +136,7 @@ def redact_details(details: AnalysisDetailsOut, hidden: Redactions) -> AnalysisD
     tracks = [
         track.model_copy(update={"sights": sights})
         for track in details.tracks
-        if (sights := [each for each in track.sights if is_shown(each.box)])
+        if (sights := [each for each in track.sights if is_shown(each.box, each.at)])
     ]
     windows = [
         each.model_copy(update={"pictures": list(map(redact_picture, each.pictures))})

@@ -12,7 +12,8 @@ from kilocam.api.input_checks import REPEATABLE
 from kilocam.core import Span, format_time
 from kilocam.core.languages import translate
 from kilocam.core.types.api_model import ApiModel, Moment, RangeIn, SpanOut
-from kilocam.core.types.geometry import overlaps
+from kilocam.core.types.camera_rules import touches_mask
+from kilocam.core.types.turned_away import drawn_masks, is_turned_away
 from kilocam.events import EventFilter
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.events.reports.timeline.event_timeline import EventTimeline
@@ -185,13 +186,14 @@ class TimelineEndpoints(EndpointSet):
         check_range(given.start, given.end, MAX_FOOTAGE_US)
         area = check_picture_part(given.part)
         key, view = await self._cameras.view(caller, given.id)
-        if any(not isinstance(each, str) and overlaps(each, area) for each in view.hidden):
+        if touches_mask(area, drawn_masks(view.hidden)):
             text = translate("the box touches a hidden part of the picture: draw it beside that")
             raise Problem(403, "forbidden", text)
         span = Span(start_us=given.start, end_us=given.end)
         passages = await self._timeline.passages(key, span, area, given.limit)
         times = {event.id: format_time(at_us) for event, at_us in passages.found}
-        events = await self._cameras.redact_events(caller, [event for event, _ in passages.found])
+        shown = [event for event, at_us in passages.found if not is_turned_away(view.hidden, at_us)]
+        events = await self._cameras.redact_events(caller, shown)
         return AreaSearchOut(
             items=[AreaPassageOut(**dict(event_out(each)), at=times[each.id]) for each in events],
             more_before=format_time(passages.since_us) if passages.since_us > given.start else None,

@@ -14,6 +14,7 @@ from kilocam.core import DAY_US, SECOND_US, CameraKey, format_time, now_us
 from kilocam.core.types.api_model import ApiModel, CameraId, Moment, SpanOut, WholeList
 from kilocam.core.types.camera_rules import touches_mask
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.turned_away import drawn_masks
 from kilocam.events import EventQueries
 from kilocam.events.kinds.state_boxes import UNKNOWN_STATE, BoxState, StateBox
 from kilocam.events.public_event import box_out
@@ -185,7 +186,7 @@ class StateBoxEndpoints(EndpointSet):
         box, states = _check_box(given.box), _check_states(given.states)
         _check_name("name", given.name)
         masks = await self.fleet.rules.masks(caller.tenant, given.id)
-        if touches_mask(box, masks):
+        if touches_mask(box, drawn_masks(masks)):
             raise InvalidField(
                 "box", "it touches a mask, where no state is read: draw it elsewhere"
             )

@@ -15,12 +15,14 @@ from kilocam.cameras.onvif.service.cameras import OnvifCameras, OnvifServices
 from kilocam.cameras.onvif.service.card_filling import CardFilling
 from kilocam.cameras.onvif.service.event_writer import CameraEventWriter, EventJournal
 from kilocam.cameras.onvif.service.move_guard import MoveGuard
+from kilocam.cameras.onvif.service.view_watch import ViewWatch
 from kilocam.core import Clock, KilocamError, SystemClock
 from kilocam.core.database import TenantDatabase
 from kilocam.core.tasks import Work
 from kilocam.events.store.camera_faults import CameraFaultStore
 from kilocam.events.store.reported_events import ReportedEventStore
 from kilocam.fleet.control_leases import ControlLeases
+from kilocam.fleet.views.store import ViewStore
 from kilocam.recording.machines.corrected_clock import ClockCorrection, CorrectedClock
 from kilocam.run.installation.archives import open_archive
 from kilocam.run.installation.installation import Installation
@@ -57,9 +59,10 @@ async def main(child: RoleProcess) -> None:
         )
         networks = TenantNetworks(installation.settings.security.tenant_networks)
         guard = MoveGuard(ControlLeases(database))
+        views = ViewWatch(ViewStore(database), CameraFaultStore(database, clock).note_turn, clock)
         cards = CardFilling(installation.storage, partial(open_archive, installation), bus, clock)
         show_card_metrics(child, cards)
-        cameras = OnvifCameras(services, [cards.fill_gaps, guard.watch], networks)
+        cameras = OnvifCameras(services, [cards.fill_gaps, guard.watch, views.watch], networks)
         journal = EventJournal(installation.data.waiting_detections, services.events)
         await journal.load()
         _show_metrics(child, services)
