@@ -294,3 +294,25 @@ def _change(tenant: str, row: Row, kind: ChangeKind) -> EventChange:
         text=row["text"] if has_words else "",
         description=row["description"] if has_words else "",
     )
+
+
+async def rename_events(
+    transaction: Transaction, tenant: str, new_ids: dict[str, str], by_us: int
+) -> None:
+    """Withdraw events whose contributions have got new ids and times, and publish them anew."""
+    old, new = sorted(new_ids), sorted(new_ids.values())
+    before = await transaction.fetch(_SQL["drop_events"], tenant, old, earliest_row_us(old))
+    moved = [
+        {
+            **row,
+            "id": new_ids[row["id"]],
+            "start_us": row["start_us"] + by_us,
+            "end_us": row["end_us"] + by_us,
+            "moves": [[a + by_us, b + by_us, arrived] for a, b, arrived in row["moves"] or ()],
+        }
+        for row in before
+    ]
+    if before:
+        await _withdraw(transaction, tenant, before)
+    after = await _rebuild_events(transaction, tenant, new, moved, earliest_row_us(new))
+    await publish_changes(transaction, tenant, before, after)
