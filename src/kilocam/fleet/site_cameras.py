@@ -84,6 +84,7 @@ class SiteCameras:
         self._site_masks: dict[tuple[str, str], Sequence[Mapping[str, Any]]] = {}
         """Masks and blurs that sites reported last, by tenant and camera."""
         self._site_turns: dict[tuple[str, str], TimeRanges] = {}
+        self._site_rotations: dict[tuple[str, str], int] = {}
 
     async def sync_cameras(
         self, tenant: str, site: str, cameras: Collection[str], *, actor: str
@@ -144,16 +145,30 @@ class SiteCameras:
             self._site_turns[tenant, camera] = times
 
     async def sync_masks(
-        self, tenant: str, camera: str, rules: Sequence[Mapping[str, Any]], *, actor: str
+        self,
+        tenant: str,
+        camera: str,
+        rules: Sequence[Mapping[str, Any]],
+        *,
+        actor: str,
+        rotation: int = 0,
     ) -> None:
         """Apply the masks and blurs of a site to its camera, which has the id `camera` here.
+
+        The camera first gets the `rotation` that it has there, which turns its other rules.
 
         Raises:
             InvalidFleetRequest: this release does not know such a rule.
             FleetUnavailable: the database does not answer.
         """
-        if self._site_masks.get((tenant, camera)) == rules:
+        key = tenant, camera
+        if self._site_masks.get(key) == rules and self._site_rotations.get(key) == rotation:
             return
+        self._site_masks.pop(key, None)
+        if (await self._fleet.camera(tenant, camera)).options.rotation != rotation:
+            change = CameraChange(options={"rotation": rotation})
+            await self._fleet.update_camera(tenant, camera, change, actor=actor)
+        self._site_rotations[key] = rotation
         stored = await self._fleet.rules.rules(tenant, camera)
         local = {
             rule.name: rule.definition for rule in stored if SITE_MASK_NAME.fullmatch(rule.name)
@@ -169,7 +184,13 @@ class SiteCameras:
         self._site_masks[tenant, camera] = rules
 
     async def sync_masks_of_removed(
-        self, tenant: str, site: str, gone: Mapping[str, Sequence[Mapping[str, Any]]], *, actor: str
+        self,
+        tenant: str,
+        site: str,
+        gone: Mapping[str, Sequence[Mapping[str, Any]]],
+        *,
+        rotations: Mapping[str, int],
+        actor: str,
     ) -> None:
         """Apply the masks of cameras that a site has removed: their footage may be here, or arrive.
 
@@ -191,7 +212,7 @@ class SiteCameras:
                 if id_ not in known:
                     added = CameraInput(id=id_, url=_site_url(site, camera))
                     await self._fleet.add_camera(tenant, added, actor=actor)
-                await self.sync_masks(tenant, id_, rules, actor=actor)
+                await self.sync_masks(tenant, id_, rules, rotation=rotations[camera], actor=actor)
             self._site_masks[tenant, id_] = rules
 
     async def camera_names(self, tenant: str, site: str) -> SiteCameraNames:

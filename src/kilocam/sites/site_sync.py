@@ -75,7 +75,7 @@ class LocalSiteStatus:
 
     async def cameras(self) -> Sequence[Mapping[str, object]]:
         """The state of each camera, and the masks of all cameras, including removed ones."""
-        states = await self._camera_states()
+        states = await self._with_rotations(await self._camera_states())
         if not any(each["hides"] for each in states):
             return states
         try:
@@ -84,6 +84,20 @@ class LocalSiteStatus:
             return [{**each, "hides": None} for each in states if each["state"] != "removed"]
         return [
             {**each, "turned_away": times[str(each["id"])]} if each["id"] in times else each
+            for each in states
+        ]
+
+    async def _with_rotations(
+        self, states: Sequence[Mapping[str, object]]
+    ) -> Sequence[Mapping[str, object]]:
+        if all(each["hides"] is None for each in states):
+            return states
+        try:
+            rotations = await self._rules.rotations(self._tenant)
+        except KilocamError:  # the central server keeps the old masks and rotations
+            return [{**each, "hides": None} for each in states if each["state"] != "removed"]
+        return [
+            {**each, "rotation": rotations[str(each["id"])]} if each["id"] in rotations else each
             for each in states
         ]
 

@@ -8,6 +8,7 @@ from pydantic import AfterValidator, Field
 from kilocam.alerts.outputs.home_assistant.interfaces import SiteBoxState
 from kilocam.core.settings.site import SiteAllowance, SiteEventMode
 from kilocam.core.types.api_model import ApiModel, Ids, Micro
+from kilocam.core.types.rotation import Rotation
 from kilocam.events.public_event import ReadSiteEventIn, SiteEventIn, TaggedSiteEventIn
 from kilocam.events.state_boxes.store import MAX_BOXES
 
@@ -41,6 +42,7 @@ class SiteCameraIn(ApiModel):
         tuple[tuple[Micro, Micro], ...],
         Field(max_length=2000, description="The times at which `hides` did not fit."),
     ] = ()
+    rotation: Annotated[Rotation, Field(description="Of the picture that `hides` is for.")] = 0
 
 
 class OrderProgress(ApiModel):

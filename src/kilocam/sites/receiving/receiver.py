@@ -82,11 +82,14 @@ class SiteReceiver:
     async def report(self, caller: Caller, given: SiteReport) -> SiteAnswer:
         """Store the report, add new cameras, and return the open requests."""
         tenant, site = caller.tenant, _site(caller)
-        hides = ascii([(each.id, each.hides, each.turned_away) for each in given.cameras])
+        hides = ascii([(e.id, e.hides, e.turned_away, e.rotation) for e in given.cameras])
         masks = hashlib.sha256(hides.encode()).hexdigest()[:16]
         await self._sharing.admit(replace(_turn(caller, given), machine=given.machine, masks=masks))
         removed = {each.id: each.hides or [] for each in given.cameras if each.state == "removed"}
-        await self._sites.sync_masks_of_removed(tenant, site, removed, actor=caller.actor)
+        rotations = {each.id: each.rotation for each in given.cameras}
+        await self._sites.sync_masks_of_removed(
+            tenant, site, removed, rotations=rotations, actor=caller.actor
+        )
         present = [camera for camera in given.cameras if camera.id not in removed]
         ids = [camera.id for camera in present]
         local_ids: Mapping[str, str] = {}
@@ -95,7 +98,11 @@ class SiteReceiver:
         for camera in present:
             if camera.hides is not None:
                 await self._sites.sync_masks(
-                    tenant, local_ids[camera.id], camera.hides, actor=caller.actor
+                    tenant,
+                    local_ids[camera.id],
+                    camera.hides,
+                    rotation=camera.rotation,
+                    actor=caller.actor,
                 )
         for camera in given.cameras:
             if camera.hides:
@@ -256,7 +263,8 @@ def _turn(caller: Caller, message: SiteMessage) -> SiteTurn:
 
 
 def _reported_status(camera: SiteCameraIn) -> ReportedCameraStatus:
-    figures = ReportedCameraStatus(**camera.model_dump(exclude={"id", "hides", "turned_away"}))
+    of_masks = {"hides", "turned_away", "rotation"}
+    figures = ReportedCameraStatus(**camera.model_dump(exclude={"id", *of_masks}))
     if figures.reason == IMPORTED_REASON:  # sent as `off`, which servers of all releases know
         return replace(figures, state=IMPORTED_STATE)
     return replace(figures, state="at_site") if figures.state == "recording" else figures
