@@ -137,6 +137,16 @@ class DataDir:
         return self.root / "declared.json"
 
     @property
+    def removed_cameras(self) -> Path:
+        """A copy of the removed cameras, whose ids no new camera of the settings file gets."""
+        return self.root / "removed-cameras.json"
+
+    @property
+    def audit_spool(self) -> Path:
+        """The folder of the audit entries that the database does not have yet."""
+        return self.root / "audit"
+
+    @property
     def clock_correction(self) -> Path:
         """Exists while the clock of this machine differs from those of the others."""
         return self.root / "clock.json"

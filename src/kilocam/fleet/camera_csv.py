@@ -16,6 +16,7 @@ COLUMNS = (
     "detect_url", "record", "transport",
     *(name for name in CameraOptions.model_fields if name != "record"),
 )  # fmt: skip
+READ_COLUMNS = (*COLUMNS, "same_camera")
 MAX_ROWS = 2000
 _SYNONYMS = {
     "address": "url", "adresse": "url", "camera": "name", "kamera": "name", "username": "user",
@@ -139,9 +140,9 @@ def _find_header(lines: Sequence[str]) -> tuple[int, str, list[str]]:
         for delimiter in ",;\t|":
             cells = next(csv.reader([line], delimiter=delimiter, skipinitialspace=True), [])
             columns = _name_columns(cells)
-            known = {*COLUMNS} & {*columns}
+            known = {*READ_COLUMNS} & {*columns}
             if {"id", "name"} & known and len(known) > 1:
-                if twice := [name for name in COLUMNS if columns.count(name) > 1]:
+                if twice := [name for name in READ_COLUMNS if columns.count(name) > 1]:
                     raise InvalidField("file", f"two columns mean {twice[0]}: remove one")
                 return number, delimiter, columns
             if known and len(columns) > 1:
@@ -159,9 +160,9 @@ def _name_columns(cells: Sequence[str]) -> list[str]:
     unknown = {
         index: re.sub(r"[\W_]", "", name)
         for index, name in enumerate(columns[:200])
-        if name not in COLUMNS
+        if name not in READ_COLUMNS
     }
-    for name in (*COLUMNS[1:], "id"):
+    for name in (*READ_COLUMNS[1:], "id"):
         # Another program's ids would make new cameras of those that the names find.
         if name in columns or (name == "id" and "name" in columns):
             continue

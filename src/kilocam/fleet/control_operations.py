@@ -2,13 +2,17 @@
 
 import logging
 from collections import defaultdict
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
 
 from kilocam.core import CameraKey, group_values, is_partial_outage
 from kilocam.core.database import ControlDatabase, LastKnownRows, Row, Transaction
 from kilocam.core.database.named_queries import load_queries
+from kilocam.core.failures import LastingFailure
 from kilocam.core.settings import CameraSettings
+from kilocam.core.types.camera_address import CameraHosts, connected_hosts
+from kilocam.fleet.camera_details import CameraDetails
 from kilocam.fleet.camera_rows import CameraRows
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.fleet.errors import DecryptionFailed, FleetUnavailable, InvalidFleetRequest
@@ -16,6 +20,7 @@ from kilocam.fleet.event_sourcing import map_fleet_errors, update_projections
 from kilocam.fleet.fleet import Fleet, UndeclaredFate
 from kilocam.fleet.keys.address_cipher import AddressCipher
 from kilocam.fleet.keys.keyring import Keyring
+from kilocam.fleet.removed_cameras import may_declare
 from kilocam.fleet.types import DEFAULT_TENANT, Assignment, CameraInput, FleetEvent
 
 _SQL = load_queries("kilocam.fleet")
@@ -33,6 +38,8 @@ class Assignments:
     cameras: tuple[Assignment, ...]
     paused: tuple[tuple[CameraKey, int | None], ...] = ()
     """Cameras that are not recorded now, with their retention, which still applies to footage."""
+    paused_places: Mapping[CameraKey, CameraHosts] = field(default_factory=dict)
+    """Where the switched-off cameras are: their hosts stay closed to other tenants."""
 
 
 class FleetControl:
@@ -47,6 +54,7 @@ class FleetControl:
         """Decrypting a thousand addresses is slow, so it is only done after a change."""
         self.postponed: set[str] = set()
         """Tenants that `apply_declared` left out, because no shard could serve them."""
+        self._refused: set[CameraKey] = set()
 
     @property
     def can_apply_postponed(self) -> bool:
@@ -60,6 +68,7 @@ class FleetControl:
 
         Also adds missing tenants and the default one. A second call changes nothing.
         """
+        cameras = await self._without_reused_ids(cameras)
         wanted = group_values((camera.tenant, _input(camera)) for camera in cameras)
         areas: dict[str, dict[str, list[dict[str, object]]]] = defaultdict(dict)
         for camera in cameras:
@@ -92,6 +101,34 @@ class FleetControl:
                 postponed.add(tenant)
         self.postponed = postponed
 
+    async def removed_addresses(self) -> dict[CameraKey, str]:
+        """The last address of each removed camera, without credentials."""
+        with map_fleet_errors():
+            found = await self._control.fetch_tenants(
+                _SQL["removed_cameras"], None, CameraDetails.KIND
+            )
+        return {CameraKey(row["tenant"], row["id"]): row["url"] for row in found.rows}
+
+    async def _without_reused_ids(self, cameras: Sequence[CameraSettings]) -> list[CameraSettings]:
+        """Leave out new cameras that have the id of a removed one, and show them in Health."""
+        removed = await self.removed_addresses()
+        by_key = {CameraKey(each.tenant, each.id): each for each in cameras}
+        refused = {key for key, each in by_key.items() if not may_declare(each, removed.get(key))}
+        for key in refused ^ self._refused:
+            failure = LastingFailure(
+                "camera_id_reused", "cameras", key.camera, tenant=key.tenant, after_s=0
+            )
+            problem = (
+                f"camera {key.camera!r} of the settings file is not recorded: a removed camera "
+                "with another address had this id. Choose another id. If it is the same camera, "
+                "add same_camera = true: it then gets the old footage, masks and viewers"
+            )
+            failure.update(problem if key in refused else "")
+            if key in refused:
+                _log.error("tenant %s: %s", key.tenant, problem)
+        self._refused = refused
+        return [each for key, each in by_key.items() if key not in refused]
+
     async def _add(self, tenant: str) -> bool:
         try:
             await self._fleet.ensure_tenant(tenant, actor=CONFIG_ACTOR)
@@ -121,7 +158,13 @@ class FleetControl:
         recorded = {camera.key for camera in cameras}
         retentions = [(CameraKey(row["tenant"], row["id"]), row["keep_us"]) for row in rows]
         paused = tuple(each for each in retentions if each[0] not in recorded)
-        return Assignments(cameras=tuple(cameras), paused=paused)
+        places = {}
+        for row in (each for each in rows if not each["enabled"]):
+            with suppress(DecryptionFailed):
+                off = self._camera_rows.assignment(row)
+                hosts = connected_hosts(off.url, off.detect_url)
+                places[off.key] = CameraHosts(off.key, hosts, off.restricted)
+        return Assignments(cameras=tuple(cameras), paused=paused, paused_places=places)
 
     async def rebuild(self) -> int:
         """Rebuild tenants, cameras, tokens and rules from the event store; return the event count.

@@ -39,6 +39,7 @@ from kilocam.fleet.event_sourcing import (
 )
 from kilocam.fleet.keys.address_cipher import AddressCipher
 from kilocam.fleet.keys.keyring import Keyring
+from kilocam.fleet.removed_cameras import RemovedCamera, RemovedCameraId, choose_camera_id
 from kilocam.fleet.rules import CameraRuleStore
 from kilocam.fleet.tokens import TokenStore
 from kilocam.fleet.types import (
@@ -180,11 +181,18 @@ class Fleet:
         return found
 
     async def add_camera(
-        self, tenant: str, camera: CameraInput, *, actor: str, declared: bool = False
+        self,
+        tenant: str,
+        camera: CameraInput,
+        *,
+        actor: str,
+        declared: bool = False,
+        same_camera: bool = False,
     ) -> Camera:
-        """Add a camera, and its tenant if there is none yet.
+        """Add a camera, and its tenant if there is none yet; `same_camera` continues a removed one.
 
         Raises:
+            RemovedCameraId: a removed camera has the id.
             FleetConflict: the id is taken.
             InvalidFleetRequest: an id, an address or a duration is not valid.
         """
@@ -198,26 +206,52 @@ class Fleet:
             version = 1 + await transaction.fetchval(_SQL["last_version"], tenant, aggregate)
             if await transaction.fetchrow(_SQL["camera"], tenant, camera.id):
                 raise FleetConflict(f"camera {camera.id!r} exists already in tenant {tenant!r}")
+            if version > 1 and not same_camera:
+                raise RemovedCameraId(camera.id)
             await append_event(
                 transaction, tenant, aggregate, CAMERA_ADDED, data, actor=actor, version=version
             )
             return camera_from_row(await lock_camera_row(transaction, tenant, camera.id))
 
     async def ensure_camera(
-        self, tenant: str, camera: str, *, actor: str, name: str = ""
+        self,
+        tenant: str,
+        camera: str,
+        *,
+        actor: str,
+        name: str = "",
+        same_camera: bool | None = None,
     ) -> Camera:
-        """The camera with this id; if there is none, a new one without an address."""
+        """The camera with this id, or else a new one without an address; see `choose_camera_id`."""
         with suppress(FleetNotFound):
             return await self.camera(tenant, camera)
         with map_fleet_errors():
-            details = CameraDetails(id=check_id("camera", camera), name=name)
+            check_id("camera", camera)
         await self.ensure_tenant(tenant, actor=actor)
-        # First, so that a crash cannot leave it with the groups of a removed camera of this id.
-        await self.documents.put(tenant, details)
+        camera = choose_camera_id(
+            camera, await self.removed_cameras(tenant), same_camera=same_camera
+        )
+        with suppress(FleetConflict):  # a camera that exists or returns keeps its name and groups
+            await self.documents.put(tenant, CameraDetails(id=camera, name=name), replace=False)
         with suppress(FleetConflict):
             new = CameraInput(id=camera, url="", enabled=False)
-            await self.add_camera(tenant, new, actor=actor)
+            await self.add_camera(tenant, new, actor=actor, same_camera=bool(same_camera))
         return await self.camera(tenant, camera)
+
+    async def removed_cameras(self, tenant: str) -> dict[str, RemovedCamera]:
+        """The removed cameras by id, newest first; none if the tenant does not exist yet."""
+        try:
+            rows = await fetch_tenant_rows(
+                self._database, _SQL["removed_cameras"], tenant, CameraDetails.KIND
+            )
+        except FleetNotFound:
+            return {}
+        return {
+            e["id"]: RemovedCamera(
+                id=e["id"], name=e["name"], url=e["url"], removed_us=e["removed_us"]
+            )
+            for e in rows
+        }
 
     async def cameras(
         self,

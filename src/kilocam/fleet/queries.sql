@@ -314,3 +314,17 @@ with recursive made(subject) as (
 )
 select tenant, id, role, name, created as created_us, expires as expires_us, revoked as revoked_us
 from token where tenant = $1 and 'token/' || id in (select subject from made) order by created;
+
+-- name: removed_cameras
+-- The removed cameras of the tenant $1, or of all, with their last addresses and their names, which
+-- are in documents of the kind $2.
+select gone.tenant, split_part(gone.aggregate, '/', 2) as id, coalesce(d.data->>'name', '') as name,
+  coalesce(before.data->>'url', '') as url, gone.at as removed_us
+from fleet_event gone
+left join fleet_event before on (before.tenant, before.aggregate, before.version)
+  = (gone.tenant, gone.aggregate, gone.version - 1)
+left join document d on (d.tenant, d.kind, d.id) = (gone.tenant, $2, split_part(gone.aggregate, '/', 2))
+where ($1::text is null or gone.tenant = $1) and gone.kind = 'camera_removed' and not exists (
+  select from fleet_event later
+  where (later.tenant, later.aggregate, later.version) = (gone.tenant, gone.aggregate, gone.version + 1))
+order by gone.at desc;

@@ -24,6 +24,7 @@ from kilocam.fleet.event_sourcing import (
     tenant_transaction,
 )
 from kilocam.fleet.fleet import Fleet
+from kilocam.fleet.removed_cameras import RemovedCameraId
 from kilocam.fleet.types import CameraChange, CameraInput
 from kilocam.fleet.views.store import ViewStore
 
@@ -111,13 +112,26 @@ class SiteCameras:
         """Add a camera by its id at the site, unless a report or its set-up has just done so."""
         added = CameraInput(id=f"{site}-{camera}", url=_site_url(site, camera))
         try:
-            await self._fleet.add_camera(tenant, added, actor=actor)
+            await self._store_new(tenant, site, camera, actor)
         except FleetConflict:
             if (await self._cameras_with_prefix(tenant, site)).get(added.id) != added.url:
                 raise
         with suppress(FleetConflict):  # a camera that returns keeps its groups
             details = CameraDetails(id=added.id, groups=(site,))
             await self._fleet.documents.put(tenant, details, replace=False)
+
+    async def _store_new(self, tenant: str, site: str, camera: str, actor: str) -> None:
+        """A site gives an id again only to the same camera. Other removed cameras keep theirs."""
+        added = CameraInput(id=f"{site}-{camera}", url=_site_url(site, camera))
+        try:
+            await self._fleet.add_camera(tenant, added, actor=actor)
+        except RemovedCameraId:
+            _local_id(site, camera, await self._removed_with_prefix(tenant, site))
+            await self._fleet.add_camera(tenant, added, actor=actor, same_camera=True)
+
+    async def removed_ids(self, tenant: str) -> Collection[str]:
+        """The ids of all removed cameras."""
+        return await self._fleet.removed_cameras(tenant)
 
     async def sync_switches(
         self, tenant: str, site: str, enabled: Mapping[str, bool], *, actor: str
@@ -210,14 +224,14 @@ class SiteCameras:
             id_ = _local_id(site, camera, known) if rules else f"{site}-{camera}"
             if any(rule not in hidden.get(id_, ()) for rule in rules):
                 if id_ not in known:
-                    added = CameraInput(id=id_, url=_site_url(site, camera))
-                    await self._fleet.add_camera(tenant, added, actor=actor)
+                    await self._store_new(tenant, site, camera, actor)
                 await self.sync_masks(tenant, id_, rules, rotation=rotations[camera], actor=actor)
             self._site_masks[tenant, id_] = rules
 
     async def camera_names(self, tenant: str, site: str) -> SiteCameraNames:
         """The ids that the cameras of a site have here, also for removed cameras."""
-        known = await self._cameras_with_prefix(tenant, site)
+        known = await self._removed_with_prefix(tenant, site)
+        known |= await self._cameras_with_prefix(tenant, site)
         taken = [id_ for id_, url in known.items() if url != _site_url(site, id_[len(site) + 1 :])]
         return SiteCameraNames(tenant, site, taken)
 
@@ -225,6 +239,10 @@ class SiteCameras:
         """Addresses of all cameras whose ids begin with the name of the site, by id."""
         rows = await fetch_tenant_rows(self._database, _SQL["cameras_named"], tenant, f"{site}-")
         return {row["id"]: row["url"] for row in rows}
+
+    async def _removed_with_prefix(self, tenant: str, site: str) -> dict[str, str]:
+        removed = (await self._fleet.removed_cameras(tenant)).values()
+        return {each.id: each.url for each in removed if each.id.startswith(f"{site}-")}
 
     async def site_of(self, tenant: str, camera: str, from_us: int, to_us: int) -> str:
         """The site from which a range can be fetched.
@@ -244,7 +262,7 @@ class SiteCameras:
             raise InvalidFleetRequest(
                 "'to' has to be after 'from', by an hour at most: fetch it in parts"
             )
-        return url.partition("://")[2].partition("/")[0]
+        return site_of_address(url)
 
     async def request_footage(
         self, tenant: str, camera: str, from_us: int, to_us: int, *, actor: str, id_: str
@@ -317,6 +335,11 @@ async def find_last_added_camera(database: TenantDatabase, tenant: str) -> str:
         return await transaction.fetchval(_SQL["last_added_camera"], tenant) or ""
 
 
+def site_of_address(url: str) -> str:
+    """The site in a camera's address; empty if the camera belongs to none."""
+    return url.partition("://")[2].partition("/")[0] if url_scheme(url) == SITE_SCHEME else ""
+
+
 def _site_url(site: str, camera: str) -> str:
     return f"{SITE_SCHEME}://{site}/{camera}"
 
@@ -326,7 +349,7 @@ def _local_id(site: str, camera: str, known: Mapping[str, str]) -> str:
         id_ = check_id("camera", f"{site}-{camera}")
     if known.get(id_, _site_url(site, camera)) != _site_url(site, camera):
         raise FleetConflict(
-            f"camera {id_!r} exists here already and is not {camera!r} of site {site!r}: "
-            "rename one of them, or make a token with another name for the site"
+            f"camera {id_!r} exists here already, or did, and is not {camera!r} of site {site!r}: "
+            "give that camera another id, or make a token with another name for the site"
         )
     return id_

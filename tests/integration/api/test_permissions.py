@@ -38,7 +38,7 @@ TABLE = [
     (set(), None, "add_model add_detector remove_model"),
     (set(), None, "get_settings change_settings get_settings_forms test_settings get_log"),
     (set(), None, "list_language_models"),
-    (OPERATORS, None, "import_frigate"),
+    (OPERATORS, None, "import_frigate list_removed_cameras"),
     ({"admin"}, None, "list_model_catalogue"),
     ({"admin"}, None, "set_https"),
     ({"admin"}, None, "preview_event_erasure preview_footage_erasure erase_event erase_footage"),

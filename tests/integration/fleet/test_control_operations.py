@@ -7,8 +7,10 @@ import pytest
 from tests.integration.fleet.conftest import FleetFixture
 
 from kilocam.core import CameraKey
+from kilocam.core.data_dir import DataDir
 from kilocam.core.database import SYSTEM, OutboxMessage
-from kilocam.core.settings import CameraSettings
+from kilocam.core.failures import current_failures
+from kilocam.core.settings import CameraSettings, Settings
 from kilocam.fleet import (
     CameraChange,
     CameraInput,
@@ -18,6 +20,8 @@ from kilocam.fleet import (
     Keyring,
     Role,
 )
+from kilocam.run.installation.installation import Installation
+from kilocam.run.installation.removed_cameras import list_recordable_cameras, store_removed_cameras
 
 pytestmark = pytest.mark.asyncio
 URL = "rtsp://admin:hunter2@cam.example/main"
@@ -175,3 +179,27 @@ async def test_ignored_areas_of_the_settings_file_are_rules_that_only_it_changes
     for wrong, why in (({"classes": ["tree"]}, "tree"), ({"polygon": [[0, 0], [9, 9]]}, "outside")):
         with pytest.raises(ValueError, match=why):
             await apply(area | wrong)
+
+
+async def test_new_declared_camera_does_not_get_the_id_of_a_removed_one(
+    env: FleetFixture, tmp_path: Path
+) -> None:
+    def is_reported() -> bool:
+        return any(each.kind == "camera_id_reused" for each in current_failures())
+
+    async def recordable(camera: CameraSettings) -> list[CameraSettings]:
+        installation = Installation(DataDir(tmp_path), Settings(camera=[camera]))
+        store_removed_cameras(installation.data, await env.control.removed_addresses())
+        return list_recordable_cameras(installation)
+
+    for _ in range(2):  # an entry that was only left out for a while
+        assert await recordable(declared("gate"))
+        assert await count_changes(env, [declared("gate")]) == (1, 0, 0)
+        assert await count_changes(env, []) == (0, 0, 1)
+    other = declared("gate", "rtsp://cam.example/bedroom")
+    assert await count_changes(env, [other, declared("yard")]) == (1, 0, 0)
+    assert (is_reported(), await recordable(other)) == (True, [])
+    same = other.model_copy(update={"same_camera": True})
+    assert await recordable(same) == [same]
+    assert await count_changes(env, [same, declared("yard")]) == (1, 0, 0)
+    assert not is_reported()

@@ -68,6 +68,7 @@ async def test_assignments_have_credentials_of_enabled_cameras(
         ("shop/till", SECRET_URL, SECRET_URL + "2"),
     ]
     assert [str(key) for key, _ in assignments.paused] == ["shop/off"]
+    assert [bool(each.hosts) for each in assignments.paused_places.values()] == [True]
     assert "hunter2" not in repr(assignments)
 
 
@@ -127,7 +128,9 @@ async def test_removed_camera_can_be_added_again_with_its_history(
     await env.fleet.remove_camera("default", "gate", actor="b", expected=1)
     with pytest.raises(FleetNotFound, match="'gate'"):
         await env.fleet.camera("default", "gate")
-    again = await env.fleet.add_camera("default", CameraInput(id="gate", url=SECRET_URL), actor="c")
+    again = await env.fleet.add_camera(
+        "default", CameraInput(id="gate", url=SECRET_URL), actor="c", same_camera=True
+    )
     assert again.version == 3
     history = await fleet_history(env.fleet, "default", aggregate="camera/gate")
     assert [(event.kind, event.actor, event.version) for event in history] == [

@@ -146,5 +146,6 @@ async def test_rules_apply_again_when_a_camera_is_added_again(env: FleetFixture)
     await env.fleet.remove_camera("default", "gate", actor="a")
     with pytest.raises(FleetNotFound, match="'gate'"):
         await env.fleet.rules.rules("default", "gate")
-    await with_camera(env)
+    same = CameraInput(id="gate", url="rtsp://h/")
+    await env.fleet.add_camera("default", same, actor="a", same_camera=True)
     assert [rule.name for rule in await env.fleet.rules.rules("default", "gate")] == ["hall"]

@@ -18,7 +18,7 @@ from kilocam.api.endpoints.cameras.cameras import (
 )
 from kilocam.cameras.setup.camera_editor import AddCamera, ChangeCamera
 from kilocam.core import SITE_SCHEME, url_scheme
-from kilocam.fleet import FleetNotFound, InvalidField, SiteCameras, id_from_name
+from kilocam.fleet import FleetNotFound, SiteCameras
 from kilocam.fleet.access import Caller, Problem
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.forwarding.dispatcher import need_admin
@@ -72,18 +72,19 @@ class SiteCameraSetup:
         self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: AddCamera
     ) -> CameraOut:
         """Add a camera there, and here without waiting for the site's next report."""
-        if not given.id and not given.name:
-            raise InvalidField("name", "the camera has neither a name nor an id: give it one")
-        camera = given.id or id_from_name(given.name)
+        removed, prefix = await self._cameras.removed_ids(caller.tenant), f"{site.name}-"
+        camera = given.choose_id(removed, prefix).removeprefix(prefix)
         # With an id that is too long or taken here, all reports of the site would be refused.
         id_ = (await self._cameras.camera_names(caller.tenant, site.name)).local_id(camera)
         sent = given.model_copy(update={"id": camera, "groups": (), "labels": ()})
+        if not given.same_camera:  # the site must refuse the id, and not choose another
+            sent.model_fields_set.discard("same_camera")
         there = await self._calls.call(caller, site, endpoint, sent)
         await self._adopt(caller, site, camera)
-        groups = tuple(dict.fromkeys((site.name, *given.groups)))
-        own = ChangeCamera.model_construct(
-            id=id_, name=given.name, groups=groups, labels=given.labels
-        )
+        described = given.model_dump(include=set(_OWN_FIELDS), exclude_defaults=id_ in removed)
+        if "groups" in described:
+            described["groups"] = tuple(dict.fromkeys((site.name, *given.groups)))
+        own = ChangeCamera.model_construct(id=id_, **described)
         return _joined(site, await self._own["change_camera"].call(caller, own), there)
 
     async def change(

@@ -1,6 +1,6 @@
 """Adds and changes cameras for a caller, within the networks that it may reach."""
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Container
 from dataclasses import dataclass
 from typing import Annotated
 
@@ -28,6 +28,7 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.access import Caller
 from kilocam.fleet.access.tenant_reach import NetworkGuard, address_check
+from kilocam.fleet.removed_cameras import choose_camera_id
 
 DetectUrl = Annotated[
     str,
@@ -51,6 +52,14 @@ CameraWeight = Annotated[
 ]
 SetupSite = Annotated[
     str, Field(max_length=63, description="Do it at this site, whose `edge.allow` must be `admin`.")
+]
+SameCamera = Annotated[
+    bool | None,
+    Field(
+        description="If a removed camera has the id. True: it is that camera, with its footage, "
+        "masks, viewers and alerts. False: it is a new one, and gets the id `ID-new`. Default: an "
+        "`id` is refused, and an id that is made from a name gets `-new`."
+    ),
 ]
 _DETAILS = frozenset({"name", "groups", "labels", "classes"})
 
@@ -109,6 +118,15 @@ class AddCamera(CameraOptions, DescribedCamera):
     enabled: bool = True
     weight: CameraWeight = 1.0
     site: SetupSite = ""
+    same_camera: SameCamera = None
+
+    def choose_id(self, removed: Container[str], prefix: str = "") -> str:
+        """Its id, with the `prefix` of its site; raises `RemovedCameraId` and `InvalidField`."""
+        if not self.id and not self.name:
+            raise InvalidField("name", "the camera has neither a name nor an id: give it one")
+        same_camera = self.same_camera if self.id else bool(self.same_camera)
+        wanted = prefix + (self.id or id_from_name(self.name))
+        return choose_camera_id(wanted, removed, same_camera=same_camera)
 
 
 class ChangeCamera(CameraOptions, DescribedCamera):
@@ -145,10 +163,9 @@ class CameraEditor:
 
     async def store_new(self, caller: Caller, given: AddCamera) -> Camera:
         """Add a camera; its groups apply after the next refresh of the users."""
-        if not given.id and not given.name:
-            raise InvalidField("name", "the camera has neither a name nor an id: give it one")
+        removed = await self.fleet.removed_cameras(caller.tenant)
         camera = CameraInput(
-            id=given.id or id_from_name(given.name),
+            id=given.choose_id(removed),
             url=given.full_url(),
             detect_url=share_login(given.full_url(), given.detect_url),
             transport=given.transport,
@@ -159,11 +176,17 @@ class CameraEditor:
             restricted=not caller.is_owner,
         )
         await self.check_reach(caller, given)
-        added = await self.fleet.add_camera(caller.tenant, camera, actor=caller.actor)
+        returns = camera.id in removed
+        added = await self.fleet.add_camera(
+            caller.tenant, camera, actor=caller.actor, same_camera=returns
+        )
         self.networks.note_change(caller.tenant)
-        details = CameraDetails(id=added.id, **given.model_dump(include=set(_DETAILS)))
-        await self.fleet.documents.put(caller.tenant, details)
-        await self.unmute(caller.tenant, added.id)  # a reused id
+        details = CameraDetails(id=added.id)
+        if returns:  # its viewers depend on its groups
+            details = await self.fleet.documents.get_or(caller.tenant, details)
+            await self.unmute(caller.tenant, added.id)
+        described = given.model_dump(include=set(_DETAILS), exclude_defaults=True)
+        await self.fleet.documents.put(caller.tenant, details.replace(**described))
         return added
 
     async def store_change(self, caller: Caller, given: ChangeCamera) -> Camera:

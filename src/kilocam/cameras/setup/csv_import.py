@@ -41,8 +41,9 @@ from kilocam.fleet import (
 from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.accounts import UserDirectory
-from kilocam.fleet.camera_csv import COLUMNS, NAME_COLUMNS, CsvCameras
+from kilocam.fleet.camera_csv import COLUMNS, NAME_COLUMNS, READ_COLUMNS, CsvCameras
 from kilocam.fleet.csv_values import is_placeholder, read_keep, read_number, read_switch
+from kilocam.fleet.removed_cameras import choose_camera_id
 
 _Result = Literal["added", "changed", "unchanged", "refused"]
 _Cells = Mapping[str, str]
@@ -95,7 +96,9 @@ class _ImportPlan(BaseModel):
         rows, is_unicode = file
         return ImportOut(
             rows=list(self.rows.values()),
-            ignored_columns=sorted({name for each in rows.values() for name in each} - {*COLUMNS}),
+            ignored_columns=sorted(
+                {name for each in rows.values() for name in each} - {*READ_COLUMNS}
+            ),
             loss=sum_losses(self.losses.values()),
             notes=[] if is_unicode else _code_page_notes(rows),
         )
@@ -168,8 +171,9 @@ class CsvImporter:
             elif isinstance(new, AddCamera) and urls.get(new.id) == redact_camera_url(
                 new.full_url()
             ):
-                details = new.model_dump(include=set(CameraDetails.model_fields))
-                await self.fleet.documents.put(run.tenant, CameraDetails(**details))
+                details = await self.fleet.documents.get_or(run.tenant, CameraDetails(id=new.id))
+                given = new.model_dump(include={*CameraDetails.model_fields}, exclude_defaults=True)
+                await self.fleet.documents.put(run.tenant, details.replace(**given))
                 added.add(new.id)
         return plan, added
 
@@ -205,6 +209,7 @@ class CsvImporter:
         """The expected result of each line, and the requests of those that change something."""
         here = await self.load_rows(tenant)
         existing = {} if site else here
+        removed = await self.fleet.removed_cameras(tenant)
         ids_by_name = group_values(
             ((stored["name"] or id_).casefold(), id_) for id_, stored in existing.items()
         )
@@ -215,11 +220,14 @@ class CsvImporter:
             id_, name = cells.get("id", "").lower(), cells.get("name", "")
             try:
                 id_ = id_ or _find_id(name, ids_by_name[name.casefold()], existing)
-                if first_lines.setdefault(check_id("camera", id_), line) != line:
+                id_ = _choose_id(check_id("camera", id_), cells, site, removed, existing)
+                if first_lines.setdefault(id_, line) != line:
                     raise InvalidFleetRequest(
                         f"line {first_lines[id_]} has the same camera: rename or remove one"
                     )
                 request = _request(self.parse, id_, cells, existing.get(id_))
+                if _id_here(site, id_) in removed:
+                    request = request.model_copy(update={"same_camera": True})
                 if site:
                     request = request.model_copy(update={"site": site})
                     if _id_here(site, id_) in here:
@@ -307,6 +315,20 @@ def _find_id(name: str, namesakes: Sequence[str], taken: Container[str]) -> str:
     if namesakes or not name or id_from_name(name) in taken:
         raise InvalidFleetRequest("the name is missing, or too close to another one: give an id")
     return id_from_name(name)
+
+
+def _choose_id(
+    id_: str, cells: _Cells, site: str, removed: Container[str], existing: Container[str]
+) -> str:
+    """The id of a row's camera: another one if a removed camera has it, unless it is the same."""
+    if cell := cells.get("same_camera", ""):
+        same_camera: bool | None = read_switch("same_camera", cell)
+    else:
+        same_camera = None if cells.get("id") else False
+    chosen = choose_camera_id(_id_here(site, id_), removed, same_camera=same_camera)
+    if chosen != id_ and chosen in existing and not cells.get("id"):
+        raise InvalidFleetRequest("the name is too close to another one: give an id")
+    return chosen.removeprefix(f"{site}-") if site else chosen
 
 
 def _cells(camera: Camera, details: CameraDetails) -> _Cells:

@@ -10,7 +10,7 @@ import click
 
 from kilocam.cli.api_client import ApiClient, ServerError, one_line, table_lines
 from kilocam.cli.camera_options import CAMERA_OPTIONS
-from kilocam.cli.commands.camera_import import import_
+from kilocam.cli.commands.camera_import import import_, same_camera_option
 from kilocam.cli.discover_command import discover
 from kilocam.cli.login_prompt import brand_option, prompt_password, prompt_url, user_option
 from kilocam.cli.options import client_options, default_option, json_option, tenant_option
@@ -47,6 +47,7 @@ def _other_camera_options(command: Callable[..., None]) -> Callable[..., None]:
 @brand_option
 @click.option("--site", default="", help="Add it at this site; its id here is then SITE-ID.")
 @click.option("--name", default="", help="Name for people; default: the id.")
+@same_camera_option
 @click.option(
     "--detect-url", default="", help="Address of the sub stream, which is analysed in place of URL."
 )
@@ -73,6 +74,7 @@ def add(
     user: str,
     brand: str,
     site: str,
+    same_camera: bool,
     detect_url: str,
     tenant: str | None,
     client: ApiClient,
@@ -94,6 +96,8 @@ def add(
     if brand or is_onvif_address(url) or ("://" not in url and parse_camera_host(url)):
         body |= _find_streams(client, {**body, "brand": brand}, tenant)
     body |= {name: value for name, value in fields.items() if value not in (None, "")}
+    if same_camera:
+        body["same_camera"] = True
     if body["transport"] == "auto":  # the default, which a server of an earlier release refuses
         del body["transport"]
     added = client.call("POST", "/v1/cameras", query={"tenant": tenant}, body=body)

@@ -19,6 +19,11 @@ _FILE = click.Path(dir_okay=False, path_type=Path)
 _CAMERAS_KEY = re.compile(rb'^cameras:|"cameras"\s*:', re.MULTILINE)
 _MAX_BYTES = 4 << 20
 _CSV_S = 600.0
+same_camera_option = click.option(
+    "--same-camera",
+    is_flag=True,
+    help="Continue a removed camera that has the id, with its footage, masks and viewers.",
+)
 
 
 @click.command(name="import", epilog="\b\nExample:\n  kilocam camera import config.yml --dry-run")
@@ -33,6 +38,7 @@ _CSV_S = 600.0
     help="Let the file delete footage of existing cameras by a shorter retention.",
 )
 @click.option("--site", default="", help="Add the cameras of a CSV list at this site.")
+@same_camera_option
 @tenant_option
 @client_options
 def import_(
@@ -42,6 +48,7 @@ def import_(
     env_file: Path | None,
     shorten_retention: bool,
     site: str,
+    same_camera: bool,
     tenant: str | None,
     client: ApiClient,
 ) -> None:
@@ -58,7 +65,9 @@ def import_(
         variables = _read(env_file).decode("utf-8", "replace") if env_file else ""
         # As in Frigate. A file from elsewhere must not send other secrets to its addresses.
         exported = {name: e for name, e in os.environ.items() if name.startswith("FRIGATE_")}
-        importer.import_frigate(data, exported, variables)
+        importer.import_frigate(data, exported, variables, same_camera=same_camera)
+    elif same_camera:
+        raise ConfigError("--same-camera is for Frigate's file: give a list the column same_camera")
     else:
         importer.import_csv(data, site)
     counts = ", ".join(f"{count} {result}" for result, count in sorted(importer.results.items()))
@@ -111,13 +120,18 @@ class _Importer:
             click.echo(one_line(note))
         _print_left_out(report["ignored_columns"])
 
-    def import_frigate(self, data: bytes, environment: Mapping[str, str], variables: str) -> None:
+    def import_frigate(
+        self, data: bytes, environment: Mapping[str, str], variables: str, *, same_camera: bool
+    ) -> None:
         from kilocam.cameras.setup.frigate.conversion import convert_settings  # loads OpenCV
         from kilocam.cameras.setup.frigate.import_report import parse_variables
         from kilocam.cameras.setup.frigate.importer import FrigateImporter
 
         importer = FrigateImporter(
-            self._call_endpoint, dry_run=self.dry_run, may_shorten=self.may_shorten
+            self._call_endpoint,
+            dry_run=self.dry_run,
+            may_shorten=self.may_shorten,
+            same_camera=same_camera,
         )
         cameras, left_out = convert_settings(data, {**environment, **parse_variables(variables)})
         for row in importer.run(cameras, data):

@@ -6,6 +6,7 @@ from pathlib import Path
 import click
 
 from kilocam.cli.api_client import ApiClient
+from kilocam.cli.commands.camera_import import same_camera_option
 from kilocam.cli.options import client_options, json_option, start_option, tenant_option
 from kilocam.core.units import find_timezone
 
@@ -16,6 +17,7 @@ from kilocam.core.units import find_timezone
 )
 @click.argument("path", type=click.Path(path_type=Path))
 @click.option("--camera", help="Camera; a new id makes one. Default: by the names in PATH.")
+@same_camera_option
 @start_option
 @click.option(
     "--fps", type=click.FloatRange(1, 240), help="Pictures a second of raw .h264 and .h265 files."
@@ -29,6 +31,7 @@ def import_(
     path: Path,
     *,
     camera: str | None,
+    same_camera: bool,
     start: str | None,
     fps: float | None,
     dry_run: bool,
@@ -52,8 +55,9 @@ def import_(
     click.echo("\n".join(plan.lines()), err=as_json)
     if sys.stdin.isatty() and not (yes or start or dry_run):
         click.confirm("Import with these times?", default=True, abort=True, err=True)
+    transfer = ImportTransfer(client, plan, tenant, same_camera or (None if camera else False))
     try:
-        for result in () if dry_run else ImportTransfer(client, plan, tenant).run():
+        for result in () if dry_run else transfer.run():
             click.echo(result.format_output(client, as_json=as_json))
     finally:
         for problem in plan.problems:

@@ -17,13 +17,20 @@ def token() -> None:
 @click.option("--role", type=click.Choice(ROLES), required=True, help="Permissions of the token.")
 @click.option("--name", default="", help="Name of the program, or of the site.")
 @click.option("--expires-in", help="Lifetime, such as 30d; default: it never expires.")
+@click.option("--same-site", is_flag=True, help="Continue a removed site that has this name.")
 @tenant_option
 @client_options
 def create(
-    *, role: str, name: str, expires_in: str | None, tenant: str | None, client: ApiClient
+    *,
+    role: str,
+    name: str,
+    expires_in: str | None,
+    same_site: bool,
+    tenant: str | None,
+    client: ApiClient,
 ) -> None:
     """Create a token and print it. It cannot be shown again."""
-    body = {"role": role, "name": name, "expires_in": expires_in}
+    body = {"role": role, "name": name, "expires_in": expires_in, "same_site": same_site}
     made = client.call("POST", "/v1/tokens", query={"tenant": tenant}, body=body)
     click.echo(made["token"])
 

@@ -40,6 +40,7 @@ class CameraImport:
 
     def add(self, result: _Json) -> None:
         """Add the result of the next batch."""
+        self.camera = result["camera"]
         self.start, self.end = self.start or result["from"], max(self.end, result["to"])
         for name in ("files", "events", "stored_s", "existing_s", "erased_s"):
             setattr(self, name, getattr(self, name) + result[name])
@@ -77,6 +78,8 @@ class ImportTransfer:
     client: ApiClient
     plan: ImportPlan
     tenant: str | None = None
+    same_camera: bool | None = False
+    """For the id of a removed camera, as in the API."""
 
     def run(self) -> Iterator[CameraImport]:
         """The result of each camera, when its footage is searchable.
@@ -106,7 +109,7 @@ class ImportTransfer:
                 "POST",
                 f"/v1/cameras/{batch[0].camera}/imports",
                 query=self._query,
-                body={"files": sent},
+                body={"files": sent, "same_camera": self.same_camera},
                 headers=headers,
             )
             return dict(call_patiently(order))

@@ -11,6 +11,7 @@ from kilocam.fleet import AddressCipher
 from kilocam.fleet.machines import ListedCamera, PlacementPlan
 from kilocam.run.installation.installation import RECORDER_NAME, Installation
 from kilocam.run.installation.local_assignments import LocalAssignments, recorded_elsewhere
+from kilocam.run.installation.removed_cameras import list_recordable_cameras
 from kilocam.run.supervisor.status import read_readiness
 
 _NO_PACKETS_S = 6.0
@@ -55,7 +56,7 @@ class MachineRecording:
         """
         installation, before = self._installation, self._cameras
         cameras = dict(before) if plan is None else self._planned(plan, listed)
-        for settings in installation.settings.camera:
+        for settings in list_recordable_cameras(installation):
             camera = declared_camera(settings, installation.settings.storage.keep)
             key = str(camera.key)
             if key not in cameras and key not in listed and (add_declared or key in before):

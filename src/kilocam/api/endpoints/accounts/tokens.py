@@ -1,5 +1,6 @@
 """Endpoints on API tokens."""
 
+from functools import partial
 from typing import Annotated, Literal
 
 from pydantic import Field
@@ -7,10 +8,12 @@ from pydantic import Field
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.core import format_time, now_us, parse_duration
 from kilocam.core.types.api_model import ApiModel, OneObject, PagedList
-from kilocam.fleet import Fleet, Role, Token
+from kilocam.fleet import Fleet, FleetConflict, Role, Token
 from kilocam.fleet.access import Caller
 from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.fleet.accounts.token_revocations import RevocationUnstored, TokenRevoker
+from kilocam.fleet.site_cameras import site_of_address
+from kilocam.fleet.types import read_all_pages
 
 
 class CreateToken(ApiModel):
@@ -24,6 +27,13 @@ class CreateToken(ApiModel):
             max_length=30, description="Lifetime, such as 30d. Default: the token never expires."
         ),
     ] = None
+    same_site: Annotated[
+        bool,
+        Field(
+            description="Needed for the name of a site whose cameras and tokens are all gone: its "
+            "cameras then get their old footage, masks and viewers."
+        ),
+    ] = False
 
 
 class TokenOut(ApiModel):
@@ -59,6 +69,7 @@ class TokenEndpoints(EndpointSet):
     """The endpoints on tokens."""
 
     def __init__(self, fleet: Fleet, sessions: SessionManager) -> None:
+        self._fleet = fleet
         self._tokens = fleet.tokens
         self._revoker = TokenRevoker(fleet.tokens, sessions)
 
@@ -73,6 +84,8 @@ class TokenEndpoints(EndpointSet):
     )
     async def create(self, caller: Caller, given: CreateToken) -> NewTokenOut:
         """A new token with its secret."""
+        if given.role == "site" and not given.same_site:
+            await self._refuse_removed_site(caller.tenant, given.name)
         expires = None
         # An empty text is refused: a variable of a script may be unset.
         if given.expires_in is not None:
@@ -81,6 +94,21 @@ class TokenEndpoints(EndpointSet):
             caller.tenant, Role(given.role), actor=caller.actor, name=given.name, expires_us=expires
         )
         return NewTokenOut(**token_out(created.token).model_dump(), token=created.secret)
+
+    async def _refuse_removed_site(self, tenant: str, site: str) -> None:
+        """A new site with that name would report new cameras with the ids of removed ones."""
+        removed = (await self._fleet.removed_cameras(tenant)).values()
+        if not site or not any(site_of_address(each.url) == site for each in removed):
+            return
+        if any(site_of_address(e.url) == site for e in await self._fleet.all_cameras(tenant)):
+            return
+        tokens = await read_all_pages(partial(self._tokens.list, tenant))
+        if not any((e.role, e.name, e.revoked_us) == (Role.SITE, site, None) for e in tokens):
+            raise FleetConflict(
+                f"a removed site has the name {site!r}: choose another name. If it is the same "
+                "site, set same_site (--same-site): its cameras then get their old footage, masks "
+                "and viewers"
+            )
 
     @endpoint(
         name="list_tokens",

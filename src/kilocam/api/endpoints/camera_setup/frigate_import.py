@@ -32,6 +32,10 @@ class ImportFrigate(ApiModel):
         str, Field(max_length=8000, description="Lines such as FRIGATE_RTSP_PASSWORD=secret.")
     ] = ""
     dry_run: Annotated[bool, Field(description="Only show what would change.")] = False
+    same_camera: Annotated[
+        bool,
+        Field(description="Cameras continue the removed ones with their ids. Default: `ID-new`."),
+    ] = False
 
 
 class FrigateImportOut(ApiModel):
@@ -74,7 +78,8 @@ class FrigateImportEndpoints(EndpointSet):
             raise InvalidField("file", text)
         variables = parse_variables(given.variables)
         cameras, left_out = convert_settings(given.file, variables, max_cameras=_MAX_CAMERAS)
-        rows = FrigateImporter(call, dry_run=given.dry_run).run(cameras, given.file)
+        importer = FrigateImporter(call, dry_run=given.dry_run, same_camera=given.same_camera)
+        rows = importer.run(cameras, given.file)
         return FrigateImportOut(rows=[*rows], left_out=left_out)
 
     async def _call(self, caller: Caller, method: str, path: str, fields: dict[str, object]) -> Any:

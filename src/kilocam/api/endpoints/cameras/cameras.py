@@ -11,7 +11,7 @@ from kilocam.alerts.notifications.muted_cameras import set_muted
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.cameras.setup.camera_editor import AddCamera, CameraEditor, ChangeCamera, SetupSite
 from kilocam.core import CameraKey, format_duration, format_time
-from kilocam.core.types.api_model import ApiModel, CameraId, Nothing, PagedList, SpanOut
+from kilocam.core.types.api_model import ApiModel, CameraId, Nothing, PagedList, SpanOut, WholeList
 from kilocam.core.types.camera_options import CameraOptions
 from kilocam.core.types.reported_status import (
     IMPORTED_REASON,
@@ -26,6 +26,7 @@ from kilocam.fleet import Camera, CameraDetails, Fleet, FleetNotFound, Role
 from kilocam.fleet.access import Caller, Reach, sees_unmasked
 from kilocam.fleet.access.tenant_reach import NetworkGuard, address_check
 from kilocam.fleet.accounts import UserDirectory
+from kilocam.fleet.site_cameras import site_of_address
 from kilocam.sites.regions.imported_times import ImportedTimes
 
 Limit = Annotated[int, Field(ge=1, le=500, description="Largest number of items.")]
@@ -112,6 +113,20 @@ class CameraOut(CameraOptions, ApiModel):
 
 class CameraList(PagedList[CameraOut]):
     """A page of cameras."""
+
+
+class RemovedCameraOut(ApiModel):
+    """A removed camera. Only the same camera gets its id again."""
+
+    id: str
+    name: Annotated[str, Field(description="Name for people; the id if it had none.")]
+    url: str
+    site: Annotated[str, Field(description="Its site, if it had one.")]
+    removed: str
+
+
+class RemovedCameraList(WholeList[RemovedCameraOut]):
+    """All removed cameras, newest first."""
 
 
 class CameraStateOut(ApiModel):
@@ -292,6 +307,28 @@ class CameraEndpoints(EndpointSet):
         await self.fleet.remove_camera(caller.tenant, given.id, actor=caller.actor)
         self.networks.note_change(caller.tenant)
         return Nothing()
+
+    @endpoint(
+        name="list_removed_cameras",
+        summary="List the removed cameras, whose ids no new camera gets.",
+        method="GET",
+        path="/v1/removed-cameras",
+        needs=Role.OPERATOR,
+    )
+    async def list_removed(self, caller: Caller, _given: Nothing) -> RemovedCameraList:
+        """Also those whose footage has expired: their masks and permissions stay."""
+        return RemovedCameraList(
+            items=[
+                RemovedCameraOut(
+                    id=each.id,
+                    name=each.name or each.id,
+                    url=each.url,
+                    site=site_of_address(each.url),
+                    removed=format_time(each.removed_us),
+                )
+                for each in (await self.fleet.removed_cameras(caller.tenant)).values()
+            ]
+        )
 
     @endpoint(
         name="restore_camera",

@@ -8,6 +8,7 @@ from pydantic import Field
 from kilocam.cameras.importing.client import ImportClient
 from kilocam.cameras.importing.errors import ImportingError, NoRoomForImport, VideoRefused
 from kilocam.cameras.importing.messages import ImportReport, UploadedFile
+from kilocam.cameras.setup.camera_editor import SameCamera
 from kilocam.core import (
     DAY_US,
     MINUTE_US,
@@ -67,6 +68,7 @@ class ImportFootage(ApiModel):
     id: Annotated[str, Field(description="The camera; a new id makes one without an address.")]
     files: Annotated[list[FileToImport], Field(min_length=1, max_length=MAX_IMPORT_FILES)]
     name: Annotated[str, Field(max_length=80, description="The name of a new camera.")] = ""
+    same_camera: SameCamera = None
 
 
 class FootageImport(ApiModel):
@@ -112,19 +114,20 @@ class UploadImporter(ImportSteps):
             raise Problem(422, "invalid", "files: an upload is named twice; name each once")
         files = await self.client.find(tenant, wanted)
         spans = {each.id: _time_of(each, wanted[each.id]) for each in files}
-        await refuse_while_open(self.long.store, tenant, given.id, SHIFT_KIND)
-        refuse_site_camera(
-            await self.fleet.ensure_camera(tenant, given.id, actor=caller.actor, name=given.name)
+        camera = await self.fleet.ensure_camera(
+            tenant, given.id, actor=caller.actor, name=given.name, same_camera=given.same_camera
         )
+        await refuse_while_open(self.long.store, tenant, camera.id, SHIFT_KIND)
+        refuse_site_camera(camera)
         await self.users.refresh(tenant)
         await self.orders.request_days(tenant, spans.values())
         times = [[id_, each.start_us, each.end_us] for id_, each in spans.items()]
         ahead_us = max(each.end_us for each in spans.values()) - now_us()
         return NewOperation(
             IMPORT_KIND,
-            {"camera": given.id, "times": times},
-            title=given.id,
-            cameras=[given.id],
+            {"camera": camera.id, "times": times},
+            title=camera.id,
+            cameras=[camera.id],
             delay_s=max(0, ahead_us / 1e6 + 2),
         )
 

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import KW_ONLY, dataclass
+from dataclasses import KW_ONLY, dataclass, replace
 from http import HTTPStatus
 from typing import Any
 
@@ -13,6 +13,7 @@ from kilocam.cameras.setup.frigate.settings_file import read_settings
 from kilocam.core import format_duration, parse_duration, redact_camera_url
 from kilocam.core.types.plates import plate_key
 from kilocam.fleet.access import Problem
+from kilocam.fleet.removed_cameras import find_successor
 
 _REFUSALS = (HTTPStatus.CONFLICT, HTTPStatus.UNPROCESSABLE_ENTITY)
 _RETENTION = "/v1/retention/rules"
@@ -28,16 +29,19 @@ class FrigateImporter:
         call: takes the method, the path as OpenAPI has it, and all fields; raises `Problem`.
         dry_run: nothing is stored.
         may_shorten: existing cameras may get a shorter retention.
+        same_camera: a camera with the id of a removed one continues it. Else it gets another id.
     """
 
     call: Callable[..., Any]
     _: KW_ONLY
     dry_run: bool
     may_shorten: bool = False
+    same_camera: bool = False
 
     def run(self, cameras: Sequence[FrigateCamera], data: bytes) -> Iterator[FrigateRow]:
         """Import the converted cameras, and the known plates in the file."""
         urls = {each["id"]: _comparable(each["url"]) for each in self._existing_cameras()}
+        cameras = self._avoid_removed_ids(cameras)
         named = {each.id for each in cameras}
         # Addresses with hidden parts may differ in them.
         other_ids = {url: id_ for id_, url in urls.items() if id_ not in named and "***" not in url}
@@ -60,6 +64,18 @@ class FrigateImporter:
             yield from self._import_plates(data)
         except Problem as error:
             yield _refusal(_PLATES, error)
+
+    def _avoid_removed_ids(self, cameras: Sequence[FrigateCamera]) -> Sequence[FrigateCamera]:
+        removed = {each["id"] for each in self.call("GET", "/v1/removed-cameras")["items"]}
+
+        def avoid(camera: FrigateCamera) -> FrigateCamera:
+            if self.same_camera:
+                return replace(camera, fields={**camera.fields, "same_camera": True})
+            note = f"a removed camera has the id {camera.id}, and keeps its footage and viewers"
+            id_ = find_successor(camera.id, removed)
+            return replace(camera, id=id_, notes=(*camera.notes, note))
+
+        return [avoid(each) if each.id in removed else each for each in cameras]
 
     def _existing_cameras(self) -> Iterator[Any]:
         query: dict[str, str] | None = {}

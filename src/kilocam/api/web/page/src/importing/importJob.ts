@@ -165,7 +165,7 @@ export class ImportJob {
       start: start === Date.parse(video.start ?? "") ? undefined : iso(start!),
     }));
     try {
-      const result = await runOperation("import_footage", { ...target, files: named }, (progress, status) => {
+      const result = await runOperation("import_footage", { ...target, same_camera: false, files: named }, (progress, status) => {
         const { id } = status;
         this.waits = waitingText(status);
         if (!this.operation && this.stop.signal.aborted) void api("cancel_operation", { id });
