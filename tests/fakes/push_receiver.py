@@ -18,7 +18,8 @@ class _Handler(BaseHTTPRequestHandler):
     def do_POST(self):
         body = self.rfile.read(int(self.headers["Content-Length"]))
         self.server.received[self.path].append((self.headers, body))
-        self.send_response(self.server.status[self.path])
+        is_too_large = len(body) > self.server.max_bytes
+        self.send_response(413 if is_too_large else self.server.status[self.path])
         for name, value in self.server.headers.items():
             self.send_header(name, value)
         self.end_headers()
@@ -29,7 +30,7 @@ class PushReceiver(ThreadingHTTPServer):
     def __init__(self):
         super().__init__(("127.0.0.1", 0), _Handler)
         self.received, self.status = {"/push": [], "/chat": []}, {"/push": 201, "/chat": 200}
-        self.headers, self.answer = {}, b""
+        self.headers, self.answer, self.max_bytes = {}, b"", 1 << 30
         self._key, self._auth = ec.generate_private_key(ec.SECP256R1()), os.urandom(16)
         self._point = self._key.public_key().public_bytes(
             Encoding.X962, PublicFormat.UncompressedPoint

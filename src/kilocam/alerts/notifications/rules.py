@@ -28,6 +28,8 @@ from kilocam.fleet import (
     hash_secret,
 )
 
+FAILING_AFTER_S = 15.0
+"""Health shows a receiver that still fails after this time: at the third attempt."""
 FaultKind = Literal["offline", "disk", "no_analysis"]
 _FIELDS_OF_ALL_TRIGGERS = ("cameras", "groups", "zones", "classes", "hours", "schedule", "timezone")
 _VAGUE_LABELS = (UNKNOWN, TEXT, "motion", "line")
@@ -268,4 +270,5 @@ def may_know(
 
 def delivery_failure(tenant: str, rule: NotificationRule) -> LastingFailure:
     """Shows in Health that the messages of a rule do not arrive."""
-    return LastingFailure(TASK_FAILING, "outputs", f"alert {rule.name}", tenant=tenant)
+    subject = f"alert {rule.name}"
+    return LastingFailure(TASK_FAILING, "outputs", subject, tenant=tenant, after_s=FAILING_AFTER_S)

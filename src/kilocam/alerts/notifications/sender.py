@@ -9,11 +9,13 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from kilocam.alerts.notifications.apprise_services import ServiceSender, messages_at_once
+from kilocam.alerts.notifications.delivery.health import DeliveryHealth
 from kilocam.alerts.notifications.delivery.queue import DeliveryQueue
 from kilocam.alerts.notifications.delivery.receivers import Receiver, ReceiverLines
 from kilocam.alerts.notifications.inbox import Inbox, Notification
 from kilocam.alerts.notifications.message import NotificationMessage, compose_message
-from kilocam.alerts.notifications.rules import NotificationRule, delivery_failure
+from kilocam.alerts.notifications.rules import NotificationRule
+from kilocam.alerts.notifications.sample_picture import draw_sample_picture
 from kilocam.alerts.notifications.web_push import GONE, PushDevice, PushSender
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.core import KilocamError, backoff, now_us
@@ -44,8 +46,10 @@ if TYPE_CHECKING:  # it loads the decoders, and the control process imports this
 _MAX_DEVICES = 20
 _MAX_ATTEMPTS = 12
 """They take about an hour."""
-_FAILURE_VALID_S = 3600.0
-"""A rule may have nothing more to send, or be removed through another server."""
+_PICTURE_WAIT_S = 20.0
+"""Then a message goes out without its picture."""
+_TEST = "test"
+"""The kind of a test message."""
 _PATH_WAIT_S = 1.0
 """Then a message goes out with a shorter story."""
 _DESCRIBED_LABELS = frozenset({*SEEN_LABELS, SOUND, STATE, PACKAGE})
@@ -70,6 +74,7 @@ class NotificationSender:
     actions: Callable[[Principal, NotificationRule, Notification], dict[str, Receiver]]
     """Further receivers by id: the webhook and the camera of a rule."""
     _lines: ReceiverLines = field(default_factory=ReceiverLines, init=False)
+    _health: DeliveryHealth = field(default_factory=DeliveryHealth, init=False)
     _queues: dict[tuple[str, str], DeliveryQueue] = field(default_factory=dict, init=False)
 
     def seal_service(self, tenant: str, url: str) -> str:
@@ -83,6 +88,7 @@ class NotificationSender:
     async def keep_sending(self, tenant: str, region: str = "") -> None:
         """One step of a loop: send all that is due, and wait for more."""
         await self.send_due(tenant, region)
+        await self._health.forget_changed(tenant, self.documents)
         await self._queue(tenant, region).wait()
 
     async def send_due(self, tenant: str, region: str = "") -> None:
@@ -140,15 +146,12 @@ class NotificationSender:
         devices: Sequence[PushDevice],
     ) -> None:
         try:
-            sent = await self._send(user, rule, due, devices, queue.note_progress)
+            sent = await self._send(user, rule, due, devices, on_reached=queue.note_progress)
         except Exception as error:  # noqa: BLE001 - the edge of a task
             sent = replace(queue.sending.get(due.id, due), problem=_describe_unexpected(error))
         has_failed = sent.problem not in ("", GONE)
         if not due.kind.startswith(TASK_FAILING):  # or a dead receiver would report itself for ever
-            if has_failed:
-                delivery_failure(user.tenant, rule).report(sent.problem, valid_s=_FAILURE_VALID_S)
-            else:
-                delivery_failure(user.tenant, rule).clear()
+            self._health.note(user.tenant, rule, sent.problem if has_failed else "")
         again = has_failed and sent.attempts < _MAX_ATTEMPTS
         waits_s = [backoff(sent.attempts, 10, 900), *map(self.push.wait_s, devices)]
         queue.settle(sent, max(waits_s) if again else None)
@@ -177,8 +180,15 @@ class NotificationSender:
     async def send(
         self, user: Principal, rule: NotificationRule, notification: Notification
     ) -> Notification:
-        """Try all receivers once, without the queue; the result has `reached` and `problem`."""
-        return await self._send(user, rule, notification, await self.devices(user), lambda _: None)
+        """Try all receivers once, without the queue; the result has `reached` and `problem`.
+
+        `problem` also names the services that took the message only without its picture.
+        """
+        devices, remarks = await self.devices(user), list[str]()
+        sent = await self._send(user, rule, notification, devices, on_remark=remarks.append)
+        if not sent.problem:
+            self._health.note(user.tenant, rule, "")
+        return replace(sent, problem="; ".join(filter(None, (sent.problem, *sorted(remarks)))))
 
     async def _send(
         self,
@@ -186,7 +196,9 @@ class NotificationSender:
         rule: NotificationRule,
         notification: Notification,
         devices: Sequence[PushDevice],
-        on_reached: Callable[[Notification], None],
+        *,
+        on_reached: Callable[[Notification], None] = lambda _: None,
+        on_remark: Callable[[str], None] = _log.warning,
     ) -> Notification:
         details = self.users.cameras(user.tenant).get(notification.camera)
         camera_name = (details.name if details else "") or notification.camera
@@ -208,7 +220,7 @@ class NotificationSender:
                 on_reached(sent := replace(sent, reached=[*sent.reached, id_]))
             return problem
 
-        receivers = self._receivers(user, rule, sent, devices).items()
+        receivers = self._receivers(user, rule, sent, devices, on_remark).items()
         problems = await asyncio.gather(
             *(send_to(id_, each) for id_, each in receivers if id_ not in notification.reached)
         )
@@ -236,6 +248,7 @@ class NotificationSender:
         rule: NotificationRule,
         notification: Notification,
         devices: Sequence[PushDevice],
+        on_remark: Callable[[str], None],
     ) -> dict[str, Receiver]:
         tenant = user.tenant
         found = {
@@ -246,7 +259,7 @@ class NotificationSender:
             url = ""
             with suppress(DecryptionFailed):
                 url = self.cipher.unseal(sealed, f"{tenant}/notification/service")
-            send = partial(self._to_service, user, notification, url, name)
+            send = partial(self._to_service, user, notification, url, name, on_remark=on_remark)
             found[hash_secret(sealed)[:16]] = Receiver(name, url, send, messages_at_once(tenant))
         return found | self.actions(user, rule, notification)
 
@@ -284,21 +297,40 @@ class NotificationSender:
         url: str,
         name: str,
         message: NotificationMessage,
+        *,
+        on_remark: Callable[[str], None],
     ) -> str:
         link = f"\n{self.public_url.rstrip('/')}{message.link}" if self.public_url else ""
-        picture = b""
-        if about.event:
-            with suppress(KilocamError):  # a message without a picture is better than none
-                picture = await self.events.picture(user, about.camera, about.at_us)
-        with suppress(OSError):  # also the timeout
-            try:
-                if url and await self.services.send(
-                    user.tenant, url, message.title, message.body + link, picture
-                ):
-                    return ""
-            except AddressClosed as error:
-                return f"{name}: {error}"
+        send = partial(self._is_taken, user.tenant, url, message.title, message.body + link)
+        picture = await self._read_picture(user, about)
+        try:
+            if await send(picture):
+                return ""
+            if picture and await send(b""):  # Apprise does not tell why a service has refused
+                on_remark(f"{name} took the message only without its picture: allow files there")
+                return ""
+        except AddressClosed as error:
+            return f"{name}: {error}"
         return f"{name} did not take the message: check its address in the rule"
+
+    async def _is_taken(self, tenant: str, url: str, title: str, body: str, picture: bytes) -> bool:
+        """Whether a service takes a message; raises `AddressClosed`."""
+        try:
+            return bool(url) and await self.services.send(tenant, url, title, body, picture)
+        except AddressClosed:
+            raise
+        except OSError:  # also the timeout
+            return False
+
+    async def _read_picture(self, user: Principal, about: Notification) -> bytes:
+        """Empty if there is none: a message without a picture is better than no message."""
+        if about.kind == _TEST:
+            return await asyncio.to_thread(draw_sample_picture)
+        if about.event:
+            with suppress(KilocamError, OSError):
+                async with asyncio.timeout(_PICTURE_WAIT_S):
+                    return await self.events.picture(user, about.camera, about.at_us)
+        return b""
 
 
 def _own(user: Principal, devices: Sequence[PushDevice]) -> list[PushDevice]:

@@ -2,14 +2,13 @@
 
 import base64
 import json
-from functools import partial
 
 import pytest
 from tests.fakes.push_receiver import push_receiver
 from tests.fakes.whole_api import GATE, T0, YARD, ok, refused_field
 
 from kilocam.core import format_time, now_us
-from kilocam.core.failures import LastingFailure, current_failures
+from kilocam.core.failures import current_failures
 from kilocam.fleet.accounts import user_id
 
 pytestmark = pytest.mark.asyncio
@@ -159,8 +158,7 @@ async def test_late_event_has_its_own_message_and_the_inbox_goes_with_its_user(a
 
 
 async def test_receiver_that_fails_is_in_health_until_it_works(api, receiver, monkeypatch):
-    at_once = partial(LastingFailure, after_s=0)
-    monkeypatch.setattr("kilocam.alerts.notifications.rules.LastingFailure", at_once)
+    monkeypatch.setattr("kilocam.alerts.notifications.rules.FAILING_AFTER_S", 0)
     ann = await api.user("Ann", role="admin")
     ok(await put_rule(ann, "porch", services=[receiver.chat]))
     await api.see()

@@ -1,0 +1,36 @@
+"""Shows in Health that the messages of a rule do not arrive, until one does."""
+
+from dataclasses import dataclass, field
+
+from kilocam.alerts.notifications.rules import NotificationRule, delivery_failure
+from kilocam.fleet import DocumentStore
+
+_VALID_S = 86_400.0
+"""A rule may have little to send, and its next success may be that of another server."""
+
+
+@dataclass(slots=True)
+class DeliveryHealth:
+    """The rules whose last message from this process has failed."""
+
+    _failing: dict[str, dict[str, NotificationRule]] = field(default_factory=dict)
+
+    def note(self, tenant: str, rule: NotificationRule, problem: str) -> None:
+        """Note the result of an attempt; an empty `problem` is a success."""
+        failing = self._failing.setdefault(tenant, {})
+        if (earlier := failing.pop(rule.id, None)) and earlier != rule:
+            delivery_failure(tenant, earlier).clear()
+        if problem:
+            failing[rule.id] = rule
+            delivery_failure(tenant, rule).report(problem, valid_s=_VALID_S)
+        else:
+            delivery_failure(tenant, rule).clear()
+
+    async def forget_changed(self, tenant: str, documents: DocumentStore) -> None:
+        """End the failures of rules that were changed or removed, also through another server."""
+        if not (failing := dict(self._failing.get(tenant, {}))):
+            return
+        stored = await documents.list(tenant, NotificationRule, list(failing))
+        for rule in failing.values():
+            if rule not in stored:
+                self.note(tenant, rule, "")
