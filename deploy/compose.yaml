@@ -56,7 +56,7 @@ services:
   # Ollama asks for no key, so it gets no port of the machine.
   ollama:
     profiles: [llm]
-    image: &ollama ${OLLAMA_IMAGE:-ollama/ollama:0.24.0}
+    image: &ollama ${OLLAMA_IMAGE:-ollama/ollama:0.40.26}
     restart: unless-stopped
     environment:
       # Ollama silently drops what does not fit, and its default can be 4096.
