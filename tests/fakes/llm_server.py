@@ -37,6 +37,10 @@ class Asked:
         return base64.b64decode(data, validate=True)
 
     @property
+    def picture_count(self) -> int:
+        return self.raw.count(b"data:image/jpeg")
+
+    @property
     def results(self) -> list[str]:
         """What the tools have returned so far."""
         return [each["content"] for each in self.body["messages"] if each["role"] == "tool"]
@@ -147,6 +151,9 @@ class ModelServer:
     script: deque[Act] = field(default_factory=lambda: deque([says("A person walks by.")]))
     asked: list[Asked] = field(default_factory=list)
     port: int = 0
+    other_paths: Act = field(default_factory=lambda: answers(b"404 page not found", 404))
+    list_headers: dict[str, str] = field(default_factory=dict)
+    """Those of the last request for the list of models."""
 
     @property
     def base_url(self) -> str:
@@ -163,10 +170,14 @@ class ModelServer:
                 first, *lines = head.split("\r\n")
                 pairs = (line.partition(": ") for line in lines if line)
                 headers = {name.lower(): value for name, _, value in pairs}
+                body = await reader.readexactly(int(headers.get("content-length", 0)))
+                if " /v1/" not in first:
+                    await self.other_paths(writer)
+                    continue
                 if first.startswith("GET /v1/models "):
+                    self.list_headers = headers
                     await answers(b'{"data": [{"id": "small"}, {"id": "large"}]}')(writer)
                     continue
-                body = await reader.readexactly(int(headers["content-length"]))
                 self.asked.append(Asked(first.split(" ")[1], headers, json.loads(body), body))
                 act = self.script[0] if len(self.script) == 1 else self.script.popleft()
                 _ASKED.set(self.asked[-1])

@@ -148,12 +148,22 @@ async def test_built_in_model_takes_over_at_the_daily_limit(api, server):
 async def test_failure_that_costs_nothing_is_tried_again(api, server):
     use(api, "", per_day=1)
     event = await see(api, 1, score=0.9)
-    server.will(answers(KEY.encode(), 500), says(ANSWER))
+    server.will(*[answers(KEY.encode(), 500)] * 2, says(ANSWER))  # also with one picture
     with pytest.raises(LlmError) as failed:
         await describe_next(api)
     assert KEY not in str(failed.value)
     assert await describe_next(api)
     assert await description(api.admin(), event) == READING
+
+
+@pytest.mark.parametrize("answer", ["Sorry, I can't help.", "Sajnos ebben nem tudok segíteni."])
+async def test_declined_description_is_left_to_the_built_in_model(api, server, answer):
+    server.will(says(answer))
+    first, second = [await see(api, 1, key=e, box=LARGE, score=0.9) for e in (GATE, YARD)]
+    use(api, "")
+    assert await open_incident(api.admin(), first) is None
+    use(api)
+    assert (await open_incident(api.admin(), second))["model"] == LARGE_VISION_MODEL
 
 
 async def test_model_without_eyes_leaves_it_to_the_built_in_one(api, server):

@@ -57,6 +57,7 @@ class ScriptedVision:
     parallel_count: int = 1
     is_small: bool = True
     is_blind: bool = False
+    takes_one_picture: bool = False
     ignores_negations: bool = False
     sentence: object = "The person is walking."
     pictures: list[bytes] = field(default_factory=list)

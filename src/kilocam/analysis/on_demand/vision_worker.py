@@ -32,7 +32,7 @@ class InstalledVisionModel:
     """The part of a `VisionModel` that the folder of models tells."""
 
     parallel_count = 1
-    is_small = True
+    is_small = takes_one_picture = True
     is_blind = False
 
     def __init__(self, directory: Path) -> None:

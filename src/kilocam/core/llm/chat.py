@@ -36,6 +36,8 @@ class ChatAnswer:
     """The turn as the next request must repeat it."""
     token_count: int
     """Of the request and the answer; an estimate if the endpoint tells none."""
+    read_tokens: int | None = None
+    """Of the request, if the endpoint tells them."""
 
 
 class ChatModel(Protocol):

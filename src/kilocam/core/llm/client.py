@@ -1,35 +1,29 @@
 """HTTP client for `POST BASE_URL/chat/completions`, as in OpenAI's API.
 
 It works with OpenAI, llama.cpp, vLLM, Ollama and others, without streaming. A request is sent once,
-unless the endpoint wants it in another form (`dialect.py`) or later. Redirects are not followed, so
-the key reaches no other host.
+unless the endpoint wants it in another form (`dialect.py`), with one picture, or later.
 """
 
 import asyncio
 import json
 import logging
-import ssl
-from collections.abc import Awaitable, Mapping, Sequence
-from contextlib import nullcontext, suppress
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import Self
 
-import httpx2
-
-from kilocam.core import Clock, SystemClock, parse_retry_after
+from kilocam.core import HOUR_US, Clock, SystemClock
 from kilocam.core.llm.chat import ChatAnswer, Message, ToolSpec
 from kilocam.core.llm.completion import Completion, parse_completion
-from kilocam.core.llm.dialect import (
-    RequestDialect,
-    is_call_unreadable,
-    is_length_reached,
-    refusal_reason,
-    strip_reasoning,
-)
+from kilocam.core.llm.context import ContextWatch
+from kilocam.core.llm.dialect import RequestDialect, is_call_unreadable, is_length_reached
 from kilocam.core.llm.endpoint import LlmEndpoint
+from kilocam.core.llm.error_body import refusal_reason
 from kilocam.core.llm.errors import LlmError, LlmFailure
 from kilocam.core.llm.health import EndpointHealth
+from kilocam.core.llm.markup import extract_answer
+from kilocam.core.llm.refusals import drop_asides
 from kilocam.core.llm.requests import (
     PictureQuestion,
     TextPrompt,
@@ -39,34 +33,24 @@ from kilocam.core.llm.requests import (
     estimate_tokens,
     parse_sentence,
 )
+from kilocam.core.llm.responses import to_completion_body, to_responses_request
 from kilocam.core.llm.tool_calls import parse_turn
+from kilocam.core.llm.transport import NO_SUCH_PATH, EndpointTransport, RequestRejected
 from kilocam.core.llm.yes_no import ANSWER_TOKENS, TOP_TOKENS, parse_yes_no
-from kilocam.core.network.outgoing import (
-    create_client_context,
-    describe_proxy,
-    find_cause,
-)
 from kilocam.core.tracing import child_span, describe_span
 
 _log = logging.getLogger(__name__)
 
-CONNECT_S = 10.0
 MAX_ANSWER_BYTES = 256 * 1024
 """An answer of a few sentences has some KB, its JSON included."""
 _MAX_LIST_BYTES = 8 << 20
 """OpenRouter describes hundreds of models."""
-_MAX_REASON_BYTES = 16 * 1024
 _BUSY_WAITS_US = (500_000, 1_500_000)
 """Before each repetition, if a busy endpoint names no time. Used-up credit looks the same."""
-_BROKEN_FINISHES = ("content_filter", "refusal", "abort", "error")
-
-
-class _Rejected(LlmError):
-    """The endpoint refused the content of a request."""
-
-    def __init__(self, text: str, *, wait_us: int, status: int, reason: str) -> None:
-        super().__init__(text, LlmFailure.REFUSED, wait_us=wait_us, status=status)
-        self.reason = reason
+_DECLINED_FINISHES = ("content_filter", "refusal")
+_BROKEN_FINISHES = (*_DECLINED_FINISHES, "abort", "error")
+_ONE_PICTURE_US = HOUR_US
+"""Then several are tried again: the failure may have had another cause."""
 
 
 class LanguageModel:
@@ -93,8 +77,9 @@ class LanguageModel:
         self.endpoint = endpoint
         self._limit_s = limit_s
         self._clock = clock or SystemClock()
-        self._client: httpx2.AsyncClient | None = None
         self._dialect = RequestDialect()
+        self._context = ContextWatch()
+        self._one_picture_until_us = 0
         self._health = EndpointHealth(endpoint.label, use, self._clock)
         self._patience_us = round(patience_s * 1e6)
         self._not_before_us = 0
@@ -103,40 +88,49 @@ class LanguageModel:
 
     async def __aenter__(self) -> Self:
         """Create the HTTP client; it does not connect yet."""
-        logging.getLogger("httpx2").setLevel(logging.WARNING)  # INFO has a line for each request
-        self._context = create_client_context()
-        self._client = self._open_client()
+        self._transport = EndpointTransport(self.endpoint, self._limit_s, self._clock)
         return self
-
-    def _open_client(self) -> httpx2.AsyncClient:
-        key, proxy, context = self.endpoint.api_key, self.endpoint.proxy, self._context
-        to_proxy = context if proxy.startswith("https:") else None
-        return httpx2.AsyncClient(
-            headers={
-                "Accept-Encoding": "identity",  # a small response cannot grow when decompressed
-                **({"Authorization": f"Bearer {key}"} if key else {}),
-            },
-            timeout=httpx2.Timeout(self._limit_s, connect=CONNECT_S),
-            trust_env=False,  # no proxy of the environment gets pictures or the key
-            verify=context,
-            proxy=httpx2.Proxy(proxy, ssl_context=to_proxy) if proxy else None,
-        )
 
     async def __aexit__(self, *_: object) -> None:
         """Close the connections."""
-        self._health.clear()
-        if self._client is not None:
-            await self._client.aclose()
+        self._health.close()
+        await self._transport.close()
+
+    @property
+    def takes_one_picture(self) -> bool:
+        """The endpoint has lately failed with several pictures, and then answered about one."""
+        return self._clock.monotonic_us() < self._one_picture_until_us
 
     async def ask(self, question: PictureQuestion) -> str:
-        """Ask about a picture and return the text of the answer.
+        """Ask about pictures and return the answer, without thoughts and apologies.
+
+        If the request fails with several pictures, it is repeated with the first. Servers have
+        no common words or status for that limit.
 
         Raises:
             LlmError: there is no usable answer.
         """
-        request = build_picture_request(self.endpoint.model, question)
         with self._health.watching():
-            return self._text(await self._complete(request))
+            if not question.further_jpegs or self.takes_one_picture:
+                return await self._ask(question.with_one_picture())
+            try:
+                return await self._ask(question)
+            except LlmError as error:
+                if error.wait_us or error.trouble is LlmFailure.UNREACHABLE:
+                    raise
+                answer = await self._ask(question.with_one_picture())
+                _log.info("only one picture at a time is sent for now, because %s", error)
+            self._one_picture_until_us = self._clock.monotonic_us() + _ONE_PICTURE_US
+            return answer
+
+    async def _ask(self, question: PictureQuestion) -> str:
+        completion = await self._complete(build_picture_request(self.endpoint.model, question))
+        has_declined = completion.finish.startswith(_DECLINED_FINISHES)
+        if not (has_declined or completion.message.get("refusal")) and (
+            answer := drop_asides(self._text(completion))
+        ):
+            return answer
+        raise self._error(LlmFailure.DECLINED, "declined to say what pictures show")
 
     async def ask_yes_no(self, jpeg: bytes, text: str) -> float | None:
         """Ask about a picture; returns the probability of "yes", or None for another answer.
@@ -152,7 +146,7 @@ class LanguageModel:
 
     async def list_models(self) -> list[str]:
         """The names in `GET BASE_URL/models`; raises `LlmError`."""
-        body = await self._reach(self._exchange("GET", "models", None, _MAX_LIST_BYTES))
+        body = await self._transport.exchange("models", None, _MAX_LIST_BYTES)
         with suppress(ValueError, TypeError, KeyError, RecursionError):
             return sorted({str(each["id"])[:200] for each in json.loads(body)["data"]})
         raise self._error(LlmFailure.MALFORMED, "gave no list of models; check llm.base_url")
@@ -195,6 +189,10 @@ class LanguageModel:
                 if not is_call_unreadable(str(error)):
                     raise
                 completion = Completion(finish="", message={"tool_calls": [{}]})
+            if (read := completion.prompt_tokens) and self._context.has_dropped(
+                messages, tools, read
+            ):
+                self._health.report_short_context(read)
             if completion.is_only_reasoning:
                 raise self._no_answer_error(completion)
             if completion.is_truncated or completion.finish.startswith(_BROKEN_FINISHES):
@@ -210,15 +208,14 @@ class LanguageModel:
         content = completion.content
         if content is not None and not isinstance(content, str):
             raise self._error(LlmFailure.MALFORMED, "answered with something other than text")
-        answer = strip_reasoning(content or "")
-        if not answer.strip():
+        if not (answer := extract_answer(content or "")):
             raise self._no_answer_error(completion)
         return answer
 
     async def _complete_with_logprobs(self, request: Mapping[str, object]) -> Completion:
         """They are given up only if the same request then succeeds: a bad picture fails twice."""
         if not (self._dialect.drops_logprobs or self._dialect.uses_reasoning):
-            with suppress(_Rejected):
+            with suppress(RequestRejected):
                 options = {"logprobs": True, "top_logprobs": TOP_TOKENS}
                 return await self._complete({**request, **options})
         completion = await self._complete(request)
@@ -271,8 +268,8 @@ class LanguageModel:
         attributes = {"gen_ai.operation.name": "chat", "gen_ai.request.model": model}
         with child_span(f"chat {model}", attributes, calls_out=True):
             try:
-                completion = self._completion(await self._reach(self._post(request)))
-            except _Rejected as error:
+                completion = self._completion(await self._post(request))
+            except RequestRejected as error:
                 if not is_length_reached(error.reason):
                     raise
                 completion = Completion(finish="length")
@@ -287,65 +284,32 @@ class LanguageModel:
         return self._error(LlmFailure.THINKING, text)
 
     async def _post(self, request: Mapping[str, object]) -> bytes:
+        def choose_form() -> tuple[dict[str, object], bool]:
+            return self._dialect.adapt_request(request), self._dialect.uses_responses(request)
+
         while True:
-            adapted = self._dialect.adapt_request(request)
+            adapted, uses_responses = form = choose_form()
             try:
-                return await self._exchange("POST", "chat/completions", adapted, MAX_ANSWER_BYTES)
-            except _Rejected as error:
+                if uses_responses:
+                    return await self._post_to_responses(adapted)
+                return await self._transport.exchange("chat/completions", adapted, MAX_ANSWER_BYTES)
+            except RequestRejected as error:
                 if is_length_reached(error.reason):
                     raise
-                self._dialect.learn_from_refusal(error.reason, adapted)
-                if self._dialect.adapt_request(request) == adapted:
+                self._dialect.learn_from_refusal(error.status, error.reason, adapted)
+                if choose_form() == form:
                     raise
 
-    async def _reach(self, exchange: Awaitable[bytes]) -> bytes:
+    async def _post_to_responses(self, request: Mapping[str, object]) -> bytes:
+        translated = to_responses_request(request)
         try:
-            async with asyncio.timeout(self._limit_s):
-                return await exchange
-        except (TimeoutError, httpx2.TimeoutException) as error:
-            if isinstance(error, httpx2.ConnectTimeout):
-                raise self._unreachable_error("does not answer", error) from None
-            text = f"gave no answer in {self._limit_s:g} s"
-            raise self._error(LlmFailure.LATE, text) from None
-        except (httpx2.ConnectError, httpx2.ProxyError) as error:
-            raise self._unreachable_error("cannot be reached", error) from None
-        except httpx2.HTTPError as error:
-            text = f"closed the connection or sent invalid HTTP ({type(error).__name__})"
-            raise self._error(LlmFailure.CUT_OFF, text) from None
-
-    async def _exchange(self, method: str, path: str, request: object, max_bytes: int) -> bytes:
-        assert self._client is not None
-        url = f"{self.endpoint.base_url.rstrip('/')}/{path}"
-        # Behind a proxy, a pool keeps each connection whose handshake has failed, until it is full.
-        async with (
-            self._open_client() if self.endpoint.proxy else nullcontext(self._client) as client,
-            client.stream(method, url, json=request) as response,
-        ):
-            if response.status_code != 200:
-                start = await _read_start(response)
-                raise self._refusal(response.status_code, response.headers, start)
-            body = bytearray()
-            async for chunk in response.aiter_raw():
-                body += chunk
-                if len(body) > max_bytes:
-                    text = f"answered with more than {max_bytes} bytes"
-                    raise self._error(LlmFailure.TOO_LONG, text)
-        return bytes(body)
-
-    def _refusal(self, status: int, headers: Mapping[str, str], body: bytes) -> LlmError:
-        wait_us = parse_retry_after(headers.get("retry-after", ""), self._clock.wall_us())
-        # Some endpoints repeat a part of a key that they refuse.
-        reason = "" if status in (401, 403) else refusal_reason(body, self.endpoint.api_key)
-        status_text = f"status {status}: {reason}" if reason else f"status {status}"
-        if status in (429, 503):
-            return self._error(LlmFailure.BUSY, f"is too busy ({status_text})", wait_us, status)
-        if status >= 500:
-            return self._error(LlmFailure.BROKEN, f"failed ({status_text})", wait_us, status)
-        text = f"{self.endpoint.label} refused ({status_text})"
-        if not reason:
-            text += "; check llm.base_url, llm.model and llm.api_key"
-        learnable = reason if status in (400, 422) else ""
-        return _Rejected(text, wait_us=wait_us, status=status, reason=learnable)
+            body = await self._transport.exchange("responses", translated, MAX_ANSWER_BYTES)
+        except RequestRejected as error:
+            if error.status not in NO_SUCH_PATH or "tools" not in request:
+                raise
+            text = "does not support tools: the model needs the Responses API, which it lacks"
+            raise self._error(LlmFailure.REFUSED, text, error.status) from None
+        return to_completion_body(body)
 
     def _completion(self, body: bytes) -> Completion:
         if completion := parse_completion(body):
@@ -356,25 +320,5 @@ class LanguageModel:
         text = "does not answer like a chat completions API; check llm.base_url"
         raise self._error(LlmFailure.MALFORMED, text)
 
-    def _unreachable_error(self, text: str, error: Exception) -> LlmError:
-        text += describe_proxy(self.endpoint.proxy)
-        if refused := find_cause(error, ssl.SSLCertVerificationError):
-            text += f" ({refused.verify_message}); for an own authority, set SSL_CERT_FILE"
-        elif isinstance(error, httpx2.ProxyError):
-            text += f", which has refused ({str(error)[:80]}); check llm.proxy and its login"
-        else:
-            text += f"; check llm.base_url{' and llm.proxy' if self.endpoint.proxy else ''}"
-        return self._error(LlmFailure.UNREACHABLE, text)
-
-    def _error(self, trouble: LlmFailure, text: str, wait_us: int = 0, status: int = 0) -> LlmError:
-        return LlmError(f"{self.endpoint.label} {text}", trouble, wait_us=wait_us, status=status)
-
-
-async def _read_start(response: httpx2.Response) -> bytes:
-    """Read the start of an error response, which holds the reason."""
-    body = bytearray()
-    async for chunk in response.aiter_raw():
-        body += chunk
-        if len(body) > _MAX_REASON_BYTES:
-            break
-    return bytes(body)
+    def _error(self, trouble: LlmFailure, text: str, status: int = 0) -> LlmError:
+        return LlmError(f"{self.endpoint.label} {text}", trouble, status=status)

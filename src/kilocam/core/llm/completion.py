@@ -6,7 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from kilocam.core.llm.dialect import has_reasoned, message_content, strip_reasoning
+from kilocam.core.llm.dialect import has_reasoned, message_content
+from kilocam.core.llm.markup import extract_answer
 
 _MAX_DEPTH = 16
 
@@ -35,7 +36,7 @@ class Completion:
     def is_only_reasoning(self) -> bool:
         """Whether the answer reached its maximum length before its text began."""
         content = self.content or ""
-        has_text = isinstance(content, str) and strip_reasoning(content).strip()
+        has_text = isinstance(content, str) and extract_answer(content)
         return self.is_truncated and not has_text and not self.message.get("tool_calls")
 
     def is_cut_by_reasoning(self, max_tokens: int) -> bool:
@@ -45,7 +46,7 @@ class Completion:
             return self.is_truncated
         if self.message.get("tool_calls") and not content:
             return self.has_reasoned
-        text = strip_reasoning(content).strip()
+        text = extract_answer(content)
         # Each token has at least one byte, so a shorter text shows reasoning that nothing names.
         is_short = len(content.encode()) < max_tokens
         return self.has_reasoned or is_short or len(text) <= len(content) / 2

@@ -1,22 +1,16 @@
 """Differences between endpoints, learnt from their refusals; reasoning in answers.
 
 OpenAI's newer models take `max_completion_tokens` instead of `max_tokens`, and no `temperature`.
-Other servers know only the older names. Some models reason before they answer: as text between
-tags, in a field of its own, or hidden. Some servers know only a part of JSON Schema.
+Other servers know only the older names. Some models reason before they answer: in the text
+(`markup.py`), in a field of its own, or hidden. Some servers know only a part of JSON Schema.
 """
 
-import json
 import re
 from collections.abc import Mapping
 from typing import Any
 
-_MAX_REASON_LENGTH = 300
-_REASON_KEYS = ("error", "errors", "message", "detail", "msg")
 _REASONING_TOKENS = 4000
 """Added to the maximum length of an answer if the model reasons first."""
-_REASONING = re.compile(
-    r"\s*(?:<(think|thinking|thought|reasoning)>|\[THINK\]).*?(?:</\1>|\[/THINK\]|\Z)", re.DOTALL
-)
 _MIN_LENGTH = re.compile(r"max\w*_tokens.*?(?:>=|at least|or equal to) (\d{1,4})\b", re.IGNORECASE)
 _LENGTH_REACHED = re.compile(r"(?:max\w*_tokens|output limit).{0,40} reached", re.IGNORECASE)
 _SCHEMA_REFUSED = re.compile(r"function_?declarations|schema|\btools[.\[]", re.IGNORECASE)
@@ -36,6 +30,7 @@ class RequestDialect:
         self._drops_temperature = False
         self._min_length = 0
         self._simplifies_tools = self._stops_reasoning = False
+        self._needs_responses = self._tools_need_responses = False
         self.drops_logprobs = self.drops_schema = False
         """Not every endpoint names these reasons, so they are learnt by a trial."""
         self.uses_reasoning = False
@@ -60,16 +55,30 @@ class RequestDialect:
         adapted[name] = max(length, self._min_length) + _REASONING_TOKENS * self.uses_reasoning
         return adapted
 
-    def learn_from_refusal(self, reason: str, request: Mapping[str, object]) -> None:
+    def uses_responses(self, request: Mapping[str, object]) -> bool:
+        """Whether a request must go to the Responses API."""
+        return self._needs_responses or (self._tools_need_responses and "tools" in request)
+
+    def learn_from_refusal(self, status: int, reason: str, request: Mapping[str, object]) -> None:
         """Learn from the reason for which a request was refused."""
+        if "v1/responses" in reason and "tools" not in reason:  # also with status 404
+            self._needs_responses = True
+        elif status in (400, 422):
+            self._learn_form(reason, request)
+
+    def _learn_form(self, reason: str, request: Mapping[str, object]) -> None:
         if least := _MIN_LENGTH.search(reason):
             self._min_length = max(self._min_length, int(least[1]))
         elif "max_completion_tokens" in reason and "max_tokens" in request:
             self._renames_length = True
         elif "temperature" in reason and "temperature" in request:
             self._drops_temperature = True
-        elif "tools with reasoning_effort" in reason:  # OpenAI's newest models
+        elif "reasoning" in reason and "reasoning_effort" in request:  # it always reasons
+            self._tools_need_responses = True
+        elif "tools with reasoning_effort" in reason:  # OpenAI's newer models
             self._stops_reasoning = True
+        elif "v1/responses" in reason:
+            self._tools_need_responses = True
         elif _SCHEMA_REFUSED.search(reason) and "tools" in request:
             self._simplifies_tools = True
 
@@ -127,30 +136,3 @@ def message_content(message: Mapping[str, object]) -> object:
     if not any(each.get("type") == "thinking" for each in parts):
         return content
     return "".join(str(each.get("text", "")) for each in parts if each.get("type") == "text")
-
-
-def strip_reasoning(text: str) -> str:
-    """Return an answer without the reasoning before it; empty if there is nothing else."""
-    # Some servers leave out the opening tag, because it is a part of their template.
-    _, _, after = text.rpartition("</think>")
-    reasoning = _REASONING.match(after)
-    return after[reasoning.end() :] if reasoning else after
-
-
-def refusal_reason(body: bytes, secret: str) -> str:
-    """Return the endpoint's own reason on one line, without the key; empty if there is none."""
-    try:
-        reason = json.loads(body)
-    except ValueError, RecursionError:
-        return ""
-    while reason and isinstance(reason, dict | list):
-        if isinstance(reason, list):  # Gemini: [{"error": …}]
-            reason = reason[0]
-        else:  # {"error": {"message": …}}, {"error": …}, {"message": …}
-            reason = next((reason[key] for key in _REASON_KEYS if reason.get(key)), "")
-    if not isinstance(reason, str):
-        return ""
-    if secret:
-        reason = reason.replace(secret, "…")
-    line = " ".join("".join(c if c.isprintable() else " " for c in reason).split())
-    return line if len(line) <= _MAX_REASON_LENGTH else line[: _MAX_REASON_LENGTH - 1] + "…"

@@ -21,7 +21,7 @@ class LlmFailure(StrEnum):
     CUT_OFF = "cut_off"
     """The connection was closed, or the response was not HTTP."""
     BUSY = "busy"
-    """Too many requests (429) or overload (503)."""
+    """Too many requests (429) or overload (503, 529)."""
     REFUSED = "refused"
     """Another status of 3xx or 4xx: the key, the model or the request is not accepted."""
     BROKEN = "broken"
@@ -32,11 +32,14 @@ class LlmFailure(StrEnum):
     TRUNCATED = "truncated"
     """The turn of a conversation ended early: at its maximum length, or by a filter."""
     EMPTY = "empty"
+    DECLINED = "declined"
+    """The model or a filter will not say what a picture shows."""
     THINKING = "thinking"
     """The model used the whole length of its answer for reasoning."""
 
 
 _NOT_ASKED = {LlmFailure.UNREACHABLE, LlmFailure.BUSY, LlmFailure.REFUSED, LlmFailure.BROKEN}
+_KEY_WORDS = re.compile("api.?key", re.IGNORECASE)
 _NO_TOOLS = re.compile(
     r"--enable-auto-tool-choice"  # vLLM
     r"|requires --jinja|unsupported param: tools"  # llama.cpp
@@ -65,6 +68,12 @@ class LlmError(KilocamError):
     def is_charged(self) -> bool:
         """Whether the model may have worked on the request, so that it may cost money."""
         return self.trouble not in _NOT_ASKED
+
+    @property
+    def refuses_key(self) -> bool:
+        """Whether the endpoint does not accept the key. Gemini says so with status 400."""
+        reason = str(self).partition(" refused (")[2].partition("; check")[0]
+        return self.status in (401, 403) or bool(_KEY_WORDS.search(reason))
 
     @property
     def refuses_tools(self) -> bool:

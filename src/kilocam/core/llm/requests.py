@@ -4,8 +4,9 @@ import base64
 import json
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from itertools import chain
+from typing import Self
 
 from kilocam.core.llm.chat import Message, ToolSpec
 
@@ -27,6 +28,12 @@ class PictureQuestion:
     further_jpegs: Sequence[bytes] = ()
     most_tokens: int
     """Maximum length of the answer."""
+
+    def with_one_picture(self) -> Self:
+        """The same question about its first picture."""
+        if not self.further_jpegs:
+            return self
+        return replace(self, text=f"{self.text} You get only the first picture.", further_jpegs=())
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

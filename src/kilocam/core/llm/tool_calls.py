@@ -8,7 +8,8 @@ from contextlib import suppress
 
 from kilocam.core.llm.chat import ChatAnswer, Message, ToolCall
 from kilocam.core.llm.completion import Completion, clean_json
-from kilocam.core.llm.dialect import strip_reasoning
+from kilocam.core.llm.markup import extract_answer
+from kilocam.core.llm.responses import REASONING_ITEMS
 
 MAX_CALLS = 16
 """Of one turn. A small model may repeat a call until its answer ends."""
@@ -20,6 +21,7 @@ _RETURNED_FIELDS = (
     "reasoning",  # Ollama, vLLM
     "reasoning_content",  # DeepSeek, llama.cpp
     "reasoning_details",  # OpenRouter
+    REASONING_ITEMS,
 )
 """A model goes on from its reasoning, and some servers refuse a turn without it."""
 _NO_SIGNATURE = {"google": {"thought_signature": "skip_thought_signature_validator"}}
@@ -38,12 +40,12 @@ def parse_turn(completion: Completion, earlier: Sequence[Message], token_count: 
 
     Only the calls count, not the finish reason: some servers say `stop` with calls.
     """
-    content = completion.content
-    text = strip_reasoning(content).strip() if isinstance(content, str) else ""
+    content = completion.content if isinstance(completion.content, str) else ""
+    text = extract_answer(content)
     entries = _entries(completion.message)
     if "malformed_function_call" in completion.finish and not entries:
         entries = [{"extra_content": _NO_SIGNATURE}]
-    if not entries and (entries := _entries_in_text(text)):
+    if not entries and (entries := _entries_in_text(extract_answer(content, keeps_calls=True))):
         text = ""
     message = {"role": "assistant", "content": text or None, **_returned(completion.message)}
     used_ids = [each.get("id") for turn in earlier for each in _entries(turn)]
@@ -58,7 +60,13 @@ def parse_turn(completion: Completion, earlier: Sequence[Message], token_count: 
         written.append({"id": call.id, "type": "function", "function": function} | _returned(entry))
     if calls:
         text, message["tool_calls"] = "", written
-    return ChatAnswer(text=text, calls=tuple(calls), message=message, token_count=token_count)
+    return ChatAnswer(
+        text=text,
+        calls=tuple(calls),
+        message=message,
+        token_count=token_count,
+        read_tokens=completion.prompt_tokens,
+    )
 
 
 def _returned(fields: Mapping[str, object]) -> dict[str, object]:

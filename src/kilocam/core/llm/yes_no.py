@@ -4,20 +4,28 @@ import math
 import re
 from typing import Any
 
+from kilocam.core.llm.refusals import is_refusal
+
 ANSWER_TOKENS = 16
 """OpenAI's newer models refuse a lower limit."""
 TOP_TOKENS = 5
 """Probabilities to ask for; some endpoints allow no more."""
+_MAX_LENGTH = 200
 _FIRST_WORD = re.compile(r"[\W_]{0,20}(?:answer\W{1,5})?([a-z]+)")
+_NO_ANSWER = re.compile(
+    r"no (?:image|picture|photo)|^\W*no (?:se|es|me|te|le|hay|puc|podemos)\b", re.IGNORECASE
+)
+"""The model has got no picture, or its "no" is the Spanish "not"."""
 
 
 def parse_yes_no(text: str, logprobs: Any) -> float | None:  # Any: JSON of the endpoint
-    """The probability of "yes"; None if the answer begins with neither yes nor no.
+    """The probability of "yes"; None for a refusal, or if neither yes nor no comes first.
 
     It is 1 or 0, unless `logprobs` has the probabilities of the answer's first token.
     """
     word = _first_word(text)
-    if word not in ("yes", "no"):
+    sentence = text[:_MAX_LENGTH].partition(".")[0]
+    if word not in ("yes", "no") or is_refusal(sentence) or _NO_ANSWER.search(sentence):
         return None
     shares = {"yes": 0.0, "no": 0.0}
     try:

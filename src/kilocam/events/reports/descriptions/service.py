@@ -194,7 +194,7 @@ class IncidentDescriber:
         text, model = None, built_in
         if connected and not connected.is_blind:
             text, model = await self._ask_connected(key, look, connected, share), connected
-        if text is None and self.models.has_built_in:
+        if not text and self.models.has_built_in:
             self.counts["asked"] += 1
             text, model = await look.ask_small_model(built_in), built_in
         if text is None:

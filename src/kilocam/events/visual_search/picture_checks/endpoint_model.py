@@ -49,6 +49,11 @@ class EndpointVisionModel:
         """Its server has lately said that it takes no pictures."""
         return self.clock.monotonic_us() < self._blind_until_us
 
+    @property
+    def takes_one_picture(self) -> bool:
+        """Its server has lately failed with several."""
+        return self.chat.takes_one_picture
+
     def name(self) -> str:
         """Its name at the endpoint; empty if the limits allow no picture."""
         return self.settings.model if self.max_pictures([""], 0) else ""

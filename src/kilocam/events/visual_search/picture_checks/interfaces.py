@@ -23,6 +23,10 @@ class VisionModel(Protocol):
     def is_blind(self) -> bool:
         """Its server has lately said that it takes no pictures."""
 
+    @property
+    def takes_one_picture(self) -> bool:
+        """Of several pictures, `caption` shows it only the first."""
+
     def name(self) -> str:
         """For users; empty while the model is not installed."""
 
