@@ -96,8 +96,10 @@ def examine_form(form: FormName, installation: Installation) -> Iterator[CheckRe
     analysis = settings.analysis
     match form:
         case "llm":
-            yield from (examine_llm(settings.llm), examine_answers(settings.llm))
-            yield from examine_model(settings.llm)
+            yield from (trials := [*examine_model(settings.llm)])
+            uses = examine_llm(settings.llm), examine_answers(settings.llm)
+            works = all(each.ok for each in trials)
+            yield from (each for each in uses if works or not each.ok)  # they only repeat settings
         case "mail":
             yield from examine_mail(settings)
         case "restream":
@@ -360,6 +362,13 @@ def examine_model(settings: LlmSettings) -> Iterator[CheckResult]:
         return [each async for each in try_model(settings)]
 
     yield from asyncio.run(ask())
+
+
+def examine_key(settings: LlmSettings) -> CheckResult:
+    """Ask the endpoint whether it accepts the key."""
+    from kilocam.cli.doctor_llm import try_key  # loads an HTTP client
+
+    return asyncio.run(try_key(settings))
 
 
 def examine_gstreamer(settings: Settings) -> CheckResult:

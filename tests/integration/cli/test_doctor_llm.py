@@ -7,17 +7,20 @@ import pytest
 from testlib.large_models import link_model
 from tests.fakes.llm_server import (
     Act,
+    Asked,
     answers,
     calls,
     calls_all,
     keeps_silent,
     model_server,
+    reacts,
     refuses,
     says,
 )
 
+from kilocam.ask.tools import TOOLS
 from kilocam.cli.check_result import CheckResult
-from kilocam.cli.doctor_llm import try_model
+from kilocam.cli.doctor_llm import try_key, try_model
 from kilocam.core.settings import LlmSettings
 from kilocam.events.kinds.model_states import VISION_MODEL
 
@@ -39,16 +42,61 @@ async def tried(*acts: Act, **settings: int) -> Sequence[CheckResult]:
         return [each async for each in try_model(LlmSettings.model_validate(there))]
 
 
-async def test_suitable_model_passes_all_checks() -> None:
-    found = await tried(says("Yes."), says("No."), *TOOL_TURNS)
-    assert [each.ok for each in found] == [True, True]
-    assert found[0].text.count(" s") == 2
+def suitable(asked: Asked) -> Act | str:
+    if asked.tools:
+        return "They saw 47 cars [r1]." if asked.results else calls("count", what="car")
+    return "No." if b"dog" in asked.raw else "Yes." if asked.picture_count == 1 else "A man films."
+
+
+async def test_trials_are_as_large_as_the_real_work() -> None:
+    async with model_server() as server:
+        server.will(reacts(suitable))
+        found = [e async for e in try_model(LlmSettings(base_url=server.base_url, model="m"))]
+    assert [each.ok for each in found] == [True] * 4
+    assert [each.picture_count for each in server.asked] == [1, 1, 4, 0, 0, 0]
+    assert server.asked[-1].tools == server.asked[-2].tools == [each.name for each in TOOLS]
+    assert len(server.asked[-1].raw.split()) > 10_000
 
 
 async def test_only_configured_uses_are_tested() -> None:
-    assert len(await tried(says("Yes."), tokens_per_question=0)) == 1
-    [tools] = await tried(*TOOL_TURNS, descriptions_per_day=0)
-    assert "tools" in tools.name
+    assert "tools" not in str(await tried(reacts(suitable), tokens_per_question=0))
+    tools, context = await tried(*TOOL_TURNS, descriptions_per_day=0)
+    assert (tools.name, context.name) == ("model and tools", "model and context")
+
+
+async def test_server_for_one_picture_is_named_and_passes() -> None:
+    act = reacts(lambda asked: refuses("no") if asked.picture_count > 1 else suitable(asked))
+    _, describes = await tried(act, tokens_per_question=0)
+    assert (describes.ok, "one at a time" in describes.text) == (True, True)
+
+
+async def test_model_that_declines_people_fails() -> None:
+    _, describes = await tried(says("Yes"), says("No"), says("Sorry, no."), tokens_per_question=0)
+    assert (describes.ok, "declined" in describes.text) == (False, True)
+
+
+@pytest.mark.parametrize(
+    ("act", "is_ok"),
+    [
+        (says("47", read_tokens=12_500), True),
+        (says("47", read_tokens=8192), False),
+        (says("47", read_tokens=4096), False),
+        (refuses("the prompt is too long"), False),
+    ],
+)
+async def test_short_context_fails(act: Act, is_ok: bool) -> None:
+    _, context = await tried(*TOOL_TURNS, act, descriptions_per_day=0)
+    assert (context.ok, "OLLAMA_CONTEXT_LENGTH" in context.remedy) == (is_ok, not is_ok)
+
+
+@pytest.mark.parametrize(
+    ("act", "is_ok"),
+    [(refuses("no", 401), False), (refuses("API key not valid"), False), (answers(b"", 404), True)],
+)
+async def test_only_a_refused_key_fails_the_trial_of_the_key(act: Act, is_ok: bool) -> None:
+    async with model_server() as server:
+        server.will(act)
+        assert (await try_key(LlmSettings(base_url=server.base_url, model="m"))).ok is is_ok
 
 
 async def test_model_without_tools_is_reported_and_tested_for_rewording() -> None:
@@ -77,7 +125,7 @@ async def test_problems_with_tools_are_named(acts: list[Act], text: str, remedy:
 
 async def test_text_only_model_passes_the_check_of_tools() -> None:
     no_pictures = refuses("this model is missing data required for image input", 500)
-    sees, tools = await tried(no_pictures, *TOOL_TURNS)
+    sees, tools, _ = await tried(no_pictures, *TOOL_TURNS)
     assert (sees.ok, tools.ok) == (False, True)
     assert "descriptions_per_day" in sees.remedy
 

@@ -48,10 +48,13 @@ export function ServerSettings() {
 export function ServerForm({ name }: { name: FormName }) {
   const { data, trouble, reload } = useForms();
   const [before, setBefore] = useState<typeof data>(); // as it was at the last saving
+  const [hasFailedTest, setHasFailedTest] = useState(false);
   if (!data) return <Pending trouble={trouble} />;
   const fields = data.items.filter(({ form }) => form === name);
   const isApplying = data.is_applying || data === before;
-  const saved = () => {
+  const isSaved = !isApplying && !!before && !data.undone;
+  const saved = (hasFailed: boolean) => {
+    setHasFailedTest(hasFailed);
     setBefore(data);
     reload();
   };
@@ -61,8 +64,9 @@ export function ServerForm({ name }: { name: FormName }) {
       {data.is_shared && <p>{t("This installation has several machines. Set these keys in the settings file of each, and restart it.")}</p>}
       <SettingsForm key={JSON.stringify(fields)} {...{ name, fields }} isShared={data.is_shared} onSaved={saved} />
       <p role="status" class="server-state">
-        {isApplying ? t("Applying the change…") : before && !data.undone && t("Saved, and in use.")}
+        {isApplying ? t("Applying the change…") : isSaved && !hasFailedTest && t("Saved, and in use.")}
       </p>
+      {isSaved && hasFailedTest && <Trouble text={t("Saved, but the test of these settings has failed.")} />}
       {!isApplying && data.undone && <Trouble text={t("The last change was undone: {0}", data.undone)} />}
     </div>
   );

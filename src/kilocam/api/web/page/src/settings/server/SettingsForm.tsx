@@ -12,6 +12,7 @@ import { useLoad } from "../../ui/useLoad";
 import { LANGUAGES, t } from "../../i18n";
 
 const BUILT_IN_DETECTOR = /^(yolox|ssdlite)-/;
+const ABOUT_MODEL = /^(name a(nother)? model|give it \d+ tokens)/;
 const REMOVE = "remove ";
 
 /** The fields that differ, in the shape of the settings file. Locked fields are not among the values. */
@@ -26,18 +27,23 @@ function changesOf(fields: SettingField[], values: Values): InstallationSettings
   return changes;
 }
 
-type Given = { name: FormName; fields: SettingField[]; isShared: boolean; onSaved: () => void };
+type Given = { name: FormName; fields: SettingField[]; isShared: boolean; onSaved: (hasFailedTest: boolean) => void };
 
 export function SettingsForm({ name, fields, isShared, onSaved }: Given) {
   const [checks, setChecks] = useState<CheckOut[]>();
+  const failedChanges = useRef<string>(undefined);
   const leaving = useMemo(() => new AbortController(), []);
   useEffect(() => () => leaving.abort(), []);
   const send = async (values: Values) => {
     const changes = changesOf(fields, values);
     setChecks(undefined);
-    if (values.has("test") || isShared) return setChecks((await streamed("test_settings", { form: name, changes }, leaving.signal)).items);
+    if (values.has("test") || isShared) {
+      const { items } = await streamed("test_settings", { form: name, changes }, leaving.signal);
+      failedChanges.current = items.every(({ ok }) => ok) ? undefined : JSON.stringify(changes);
+      return setChecks(items.toSorted((a, b) => Number(a.ok) - Number(b.ok)));
+    }
     await api("change_settings", changes);
-    onSaved();
+    onSaved(failedChanges.current === JSON.stringify(changes));
   };
   const usual = Object.keys(USUAL).flatMap((key) => fields.filter((each) => each.key === key));
   const others = fields.filter((each) => !usual.includes(each));
@@ -125,7 +131,7 @@ function Checks({ checks }: { checks: CheckOut[] }) {
     <ul class="checks" ref={reveal}>
       {checks.map(({ name, ok, text, remedy }) => {
         // A server that does not answer says nothing about its model.
-        const verdict = (ok || remedy?.startsWith("name a model")) && VERDICTS[name]?.[ok ? 0 : 1];
+        const verdict = (ok || ABOUT_MODEL.test(remedy ?? "")) && VERDICTS[name]?.[ok ? 0 : 1];
         const Sign = ok ? CircleCheck : CircleX;
         return (
           <li key={name + text} class={ok ? "good" : "bad"}>

@@ -76,5 +76,7 @@ export const USUAL: Record<string, [label: string, example?: string, hint?: stri
 /** What a check of `kilocam doctor` has found out, if it has passed and if not. */
 export const VERDICTS: Record<string, [string, string]> = {
   "model and pictures": [t("It sees pictures."), t("It does not see pictures.")],
+  "model and descriptions": [t("It describes incidents."), t("It does not describe incidents.")],
+  "model and context": [t("It takes long questions."), t("Its context is too short.")],
   "model and tools": [t("It calls tools."), t("It does not call tools.")],
 };
