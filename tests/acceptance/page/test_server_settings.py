@@ -18,7 +18,7 @@ from testlib.ports import free_port
 from testlib.postgres import open_directory
 from testlib.recorder_harness import EVER, simulated_cameras, wait_until
 from testlib.running_kilocam import POLL_S
-from tests.fakes.llm_server import calls, model_server, reacts
+from tests.fakes.llm_server import calls, model_server, reacts, refuses
 
 from kilocam.cameras.simulate import CameraGroup
 from kilocam.client import Client
@@ -71,6 +71,8 @@ def mail_server():
 @contextmanager
 def scripted_model():
     def answer(asked):
+        if asked.headers["authorization"] != f"Bearer {KEY}":
+            return refuses("wrong key", 401)
         if "tools" in asked.body:
             return "47 cars" if asked.results else calls("count", what="car")
         return "no" if b"dog" in asked.raw else "yes"
@@ -142,7 +144,7 @@ def test_home_needs_no_settings_file(chromium, model, options, monkeypatch):
         owner.click("Finish", "Settings")
         began, before = now(), home.pids()
 
-        connect_model(owner, stack.enter_context(model()))
+        connect_model(owner, stack.enter_context(model()), checks_key=model is scripted_model)
         wait_until(lambda: home.pids()["api-0"] not in (None, before["api-0"]), 60, "its status")
         assert {name for name, pid in home.pids().items() if before.get(name) != pid} == {"api-0"}
         set_up_mail(owner, *stack.enter_context(mail_server()))
@@ -196,18 +198,27 @@ def save(owner):
     owner.sees("Saved, and in use.")
 
 
-def connect_model(owner, url):
+def connect_model(owner, url, *, checks_key):
     open_form(owner, "Language model")
     owner.field("Address of the server").fill(url)
     owner.submit("Save", {"API key": KEY})
     owner.sees("model is not")
     owner.sees("This server has: ")
     owner.field("Model").fill(owner.page.locator("datalist option").last.get_attribute("value"))
+    if checks_key:
+        owner.submit("Test", {"API key": "sk-wrong"})
+        owner.sees("correct llm.api_key")
+        expect(owner.page.locator(".checks .good")).to_have_count(0)
+        owner.click("Save")
+        owner.is_refused_at("API key", "refuses the key")
+        owner.field("API key").fill(KEY)
     owner.click("Test")
     owner.sees("It sees pictures.")
     expect(owner.page.locator(".checks")).to_contain_text("tools.")
     owner.check("language-model")
-    save(owner)
+    has_failed = owner.page.locator(".checks .bad").count()  # the small real model calls no tools
+    owner.click("Save")
+    owner.sees("Saved, but the test" if has_failed else "Saved, and in use.")
     expect(owner.field("API key")).to_have_value("")
     expect(owner.field("API key")).to_have_attribute("placeholder", "Saved, and never shown")
 

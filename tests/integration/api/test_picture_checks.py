@@ -452,14 +452,24 @@ async def test_looks_share_the_pictures_and_then_the_built_in_model_looks(stage)
         async with LanguageModel(llm_endpoint(settings)) as chat:
             stage.service.vision = EndpointVisionModel(chat, settings)
             stage.service.fallback = stage.vision
-            server.will(says("A hat."), refuses("out of memory", 500), *[says("A hat.")] * 2)
+            server.will(says("A hat."), *[refuses("out of memory", 500)] * 2, says("A hat."))
             for _ in range(5):
                 found = await caption(stage, question="What does he wear?", **spent)
                 spent["spent_tokens"] += found.spent_tokens
                 spent["sent_count"] += found.picture_count
                 looks.append(f"{found.model} {found.picture_count} {found.problem}".strip())
     assert looks == ["large 4", "large 2 failed", "large 1", "large 1", "eye 1"]
-    assert sum(str(each.body).count("data:image/jpeg") for each in server.asked) == 8
+    assert [each.picture_count for each in server.asked] == [4, 2, 1, 1, 1]  # one is sent again
+
+
+async def test_declined_look_is_not_shown_and_one_picture_is_remembered(stage):
+    async with model_server() as server:
+        settings = LlmSettings(base_url=server.base_url, model="large")
+        async with LanguageModel(llm_endpoint(settings)) as chat:
+            stage.service.vision = EndpointVisionModel(chat, settings)
+            server.will(refuses("no"), says("En voi auttaa tässä asiassa."), says("A hat."))
+            looks = [await caption(stage, question="What does he wear?") for _ in range(2)]
+    assert [(each.text, each.picture_count) for each in looks] == [("", 4), ("A hat.", 1)]
 
 
 async def test_built_in_model_looks_while_the_endpoint_refuses_pictures(stage):
@@ -484,8 +494,8 @@ async def test_built_in_model_looks_while_the_endpoint_refuses_pictures(stage):
                 assert [await look(), await look()] == ["eye", "eye"]
             stage.vision.installed = ""
             assert (await caption(stage)).problem == "blind"
-            assert len(server.asked) == 2
+            assert [each.picture_count > 1 for each in server.asked] == [False, True, False]
             clock.advance(HOUR_US)
-            server.will(refuses("You uploaded an unsupported image", 400), says("He walks."))
+            server.will(*[refuses("You uploaded an unsupported image")] * 2, says("He walks."))
             assert (await caption(stage)).problem == "failed"
             assert await name_of_writer() == "large"

@@ -16,7 +16,7 @@ from typing import Self
 from kilocam.core import HOUR_US, Clock, SystemClock
 from kilocam.core.llm.chat import ChatAnswer, Message, ToolSpec
 from kilocam.core.llm.completion import Completion, parse_completion
-from kilocam.core.llm.context import ContextWatch
+from kilocam.core.llm.context import ContextWatch, lacks_picture
 from kilocam.core.llm.dialect import RequestDialect, is_call_unreadable, is_length_reached
 from kilocam.core.llm.endpoint import LlmEndpoint
 from kilocam.core.llm.error_body import refusal_reason
@@ -63,6 +63,9 @@ class LanguageModel:
         patience_s: for so long, a request waits for a busy endpoint and is repeated. Without it,
             the caller has to wait as `LlmError.wait_us` says.
         clock: for `Retry-After`.
+
+    Attributes:
+        may_drop_pictures: the tokens of the last question about pictures did not include them.
     """
 
     def __init__(
@@ -80,6 +83,7 @@ class LanguageModel:
         self._dialect = RequestDialect()
         self._context = ContextWatch()
         self._one_picture_until_us = 0
+        self.may_drop_pictures = False
         self._health = EndpointHealth(endpoint.label, use, self._clock)
         self._patience_us = round(patience_s * 1e6)
         self._not_before_us = 0
@@ -125,6 +129,7 @@ class LanguageModel:
 
     async def _ask(self, question: PictureQuestion) -> str:
         completion = await self._complete(build_picture_request(self.endpoint.model, question))
+        self.may_drop_pictures = lacks_picture(question.text, completion.prompt_tokens)
         has_declined = completion.finish.startswith(_DECLINED_FINISHES)
         if not (has_declined or completion.message.get("refusal")) and (
             answer := drop_asides(self._text(completion))
@@ -142,7 +147,12 @@ class LanguageModel:
         request = build_picture_request(self.endpoint.model, question)
         with self._health.watching():
             completion = await self._complete_with_logprobs(request)
+            self.may_drop_pictures = lacks_picture(text, completion.prompt_tokens)
             return parse_yes_no(self._text(completion), completion.logprobs)
+
+    def report(self, error: LlmError) -> None:
+        """Show in Health a failure that only the caller can tell."""
+        self._health.report(error)
 
     async def list_models(self) -> list[str]:
         """The names in `GET BASE_URL/models`; raises `LlmError`."""

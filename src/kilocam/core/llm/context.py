@@ -8,6 +8,7 @@ from collections.abc import Sequence
 
 from kilocam.core.cache import Cache
 from kilocam.core.llm.chat import Message, ToolSpec
+from kilocam.core.llm.requests import estimate_tokens
 
 MIN_CONTEXT_TOKENS = 16_384
 CONTEXT_REMEDY = (
@@ -19,6 +20,8 @@ _MAX_CHARACTERS_PER_TOKEN = 6
 _SMALLEST_CONTEXT_TOKENS = 2048
 _MIN_GROWTH_TOKENS = 100
 """A template may change a few tokens of earlier turns."""
+_TEMPLATE_TOKENS = 40
+"""Around a question. A picture takes 64 or more with most models."""
 _MAX_CONVERSATIONS = 64
 
 
@@ -45,6 +48,11 @@ class ContextWatch:
         if not turns or not (before := self._read_tokens.get(_hash(messages[: turns[-1]]))):
             return False
         return read_tokens + _MIN_GROWTH_TOKENS < before + _count_least(messages[turns[-1] + 1 :])
+
+
+def lacks_picture(text: str, read_tokens: int | None) -> bool:
+    """Whether a question about pictures has no more tokens than its text alone may have."""
+    return read_tokens is not None and read_tokens < estimate_tokens(text) + _TEMPLATE_TOKENS
 
 
 def _count_least(messages: Sequence[Message]) -> int:

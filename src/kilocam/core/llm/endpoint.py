@@ -1,10 +1,15 @@
 """Address of a language model."""
 
 from dataclasses import dataclass, field
+from pathlib import Path
 from urllib.parse import urlsplit
 
 from kilocam.core import is_loopback
 from kilocam.core.settings import LlmSettings
+
+_COMPOSE_SERVICE = "ollama"
+"""Of `deploy/compose.yaml`. Its network stays inside the machine."""
+_CONTAINER_MARKS = (Path("/.dockerenv"), Path("/run/.containerenv"))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -27,6 +32,8 @@ class LlmEndpoint:
     def is_unencrypted(self) -> bool:
         """Whether pictures, answers and the key cross a network without TLS."""
         parts = urlsplit(self.base_url)
+        if parts.hostname == _COMPOSE_SERVICE and any(each.exists() for each in _CONTAINER_MARKS):
+            return False
         return parts.scheme != "https" and not is_loopback(parts.hostname or "")
 
 

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 
 from kilocam.core import MINUTE_US, Clock, SystemClock
-from kilocam.core.llm import LlmError, PictureQuestion
+from kilocam.core.llm import LlmError, LlmFailure, PictureQuestion
 from kilocam.core.llm.client import LanguageModel
 from kilocam.core.settings import LlmSettings
 from kilocam.events.visual_search.picture_checks.questions import (
@@ -14,6 +14,7 @@ from kilocam.events.visual_search.picture_checks.questions import (
     PictureConditions,
     estimate_tokens,
 )
+from kilocam.events.visual_search.picture_checks.sight_check import sees_pictures
 
 CAPTION_TOKENS = 120
 _BLIND_US = 30 * MINUTE_US
@@ -43,6 +44,7 @@ class EndpointVisionModel:
     is_small: bool = False
     clock: Clock = field(default_factory=SystemClock)
     _blind_until_us: int = 0
+    _has_seen: bool = False
 
     @property
     def is_blind(self) -> bool:
@@ -74,6 +76,7 @@ class EndpointVisionModel:
         del is_urgent  # no request waits here
         with self._noting_refusal():
             answers = [await self.chat.ask_yes_no(jpeg, each) for each in questions]
+            await self._check_sight()
         return [UNSURE if each is None else each for each in answers]
 
     async def caption(self, jpegs: Sequence[bytes], question: str) -> str:
@@ -82,10 +85,22 @@ class EndpointVisionModel:
             text=question, jpeg=jpegs[0], further_jpegs=jpegs[1:], most_tokens=CAPTION_TOKENS
         )
         with self._noting_refusal():
-            return await self.chat.ask(asked)
+            answer = await self.chat.ask(asked)
+            await self._check_sight()
+        return answer
 
     def keep_loaded(self) -> None:
         """The endpoint decides that."""
+
+    async def _check_sight(self) -> None:
+        """Too few tokens are only a hint, because some servers do not count those of pictures."""
+        if self._has_seen or not self.chat.may_drop_pictures:
+            return
+        if not await sees_pictures(self.chat):
+            text = f"{self.chat.endpoint.label} drops pictures (it has no image input)"
+            self.chat.report(error := LlmError(text, LlmFailure.REFUSED))
+            raise error
+        self._has_seen = True
 
     @contextmanager
     def _noting_refusal(self) -> Iterator[None]:

@@ -85,8 +85,6 @@ class OpenLook:
             is_masked=target.camera in self.pictures.masked_cameras,
         )
         text = _tidy(await model.caption(jpegs, prompt))[:MAX_CAPTION_LENGTH]
-        if model.takes_one_picture:  # it may have turned out just now
-            self.sent = replace(self.sent, picture_count=1)
         if not model.is_small and self._is_in_other_language(text, language):
             return replace(self.sent, problem="failed")
         if model.is_small and any(e not in prompt.lower() for e in _ALARMING.findall(text.lower())):
