@@ -412,7 +412,8 @@ CREATE TABLE kilocam.event (
     face text DEFAULT ''::text NOT NULL,
     person_id text DEFAULT ''::text NOT NULL,
     read_boxes text DEFAULT ''::text NOT NULL,
-    found_by text DEFAULT ''::text NOT NULL
+    found_by text DEFAULT ''::text NOT NULL,
+    moves jsonb
 )
 PARTITION BY RANGE (start);
 ALTER TABLE ONLY kilocam.event ADD CONSTRAINT event_pkey PRIMARY KEY (tenant, id, start);
@@ -421,6 +422,7 @@ CREATE INDEX event_tenant_changed_id_idx ON ONLY kilocam.event USING btree (tena
 CREATE INDEX event_tenant_class_start_id_idx ON ONLY kilocam.event USING btree (tenant, class, start DESC, id DESC);
 CREATE INDEX event_tenant_document_idx ON ONLY kilocam.event USING gin (tenant, document);
 CREATE INDEX event_tenant_ends_idx ON ONLY kilocam.event USING btree (tenant, ends) WHERE ((ends - start) > '24:00:00'::interval);
+CREATE INDEX event_tenant_ends_idx1 ON ONLY kilocam.event USING btree (tenant, ends) WHERE (moves IS NOT NULL);
 CREATE INDEX event_tenant_person_id_start_idx ON ONLY kilocam.event USING btree (tenant, person_id, start DESC) WHERE (person_id <> ''::text);
 CREATE INDEX event_tenant_plate_key_start_idx ON ONLY kilocam.event USING btree (tenant, plate_key, start DESC) WHERE (plate_key <> ''::text);
 CREATE INDEX event_tenant_start_id_idx ON ONLY kilocam.event USING btree (tenant, start DESC, id DESC);
@@ -1368,6 +1370,37 @@ CREATE FUNCTION kilocam.imported_at(text, text, timestamp with time zone) RETURN
   ) last where ends > $3
 $_$;
 GRANT ALL ON FUNCTION kilocam.imported_at(text, text, timestamp with time zone) TO kilocam_app;
+
+CREATE FUNCTION kilocam.list_moves(parts jsonb, start_us bigint, still boolean, earlier jsonb, arrived bigint) RETURNS jsonb
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    AS $$
+  with part as (
+    select (each->>0)::bool as is_still, (each->>1)::bigint as first_us, (each->>2)::bigint as last_us,
+      nullif(each->3, 'null') as sights
+    from jsonb_array_elements(parts) each
+  ), moving as (
+    select case when last_us - first_us > 60000000 then last_us else first_us end as first_us, last_us
+    from part where not is_still
+    union all
+    select case when number = 2 then before_us else at_us end, at_us from part, lateral (
+      select number, at_us, lag(at_us) over by_time as before_us,
+        greatest(abs(x - lag(x) over by_time) + abs(y - lag(y) over by_time),
+          abs(x - first_value(x) over lately) + abs(y - first_value(y) over lately)) as distance
+      from jsonb_array_elements(sights) with ordinality each (sight, number), lateral (
+        select (sight->>0)::bigint as at_us, (sight->2->>0)::float8 as x, (sight->2->>1)::float8 as y) box
+      window by_time as (order by at_us), lately as (by_time range 10000000 preceding)
+    ) steps where distance > 0.1
+  ), joined as (
+    select lower(span) as first_us, upper(span) - 60000000 as last_us
+    from unnest((select range_agg(int8range(first_us, last_us + 60000000)) from moving)) span
+  )
+  select case when still or count(*) > 1 or min(first_us) > start_us + 10000000 then
+    jsonb_agg(jsonb_build_array(first_us, last_us, coalesce(
+      (select max((known->>2)::bigint) from jsonb_array_elements(earlier) known
+        where (known->>0)::bigint < last_us + 60000000 and (known->>1)::bigint > first_us - 60000000),
+      arrived)) order by first_us) end
+  from joined
+$$;
 
 CREATE FUNCTION kilocam.log_row() RETURNS trigger
     LANGUAGE plpgsql SECURITY DEFINER

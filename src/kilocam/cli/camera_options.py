@@ -63,4 +63,10 @@ CAMERA_OPTIONS: dict[str, Callable[[_Command], _Command]] = {
         metavar="CLASS=NUMBER,...",
         help="Least share of the picture that its box covers, such as vehicle=0.01.",
     ),
+    "rotation": click.option(
+        "--rotation",
+        "rotation",
+        type=click.Choice([0, 90, 180, 270]),
+        help="Degrees by which the picture is turned clockwise; default: 0.",
+    ),
 }

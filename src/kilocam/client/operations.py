@@ -65,6 +65,7 @@ class ClientOperations:
         role: Literal["admin", "operator", "viewer", "service", "site"],
         name: str = ...,
         expires_in: str | None = ...,
+        same_site: bool = ...,
     ) -> schemas.NewTokenOut:
         """Create an API token; the answer alone shows it."""
 
@@ -108,7 +109,19 @@ class ClientOperations:
 
     @operation("DELETE", "/v1/users/{id}")
     def remove_user(self, *, id: str) -> None:
-        """Remove a user with private layouts, rules and links."""
+        """Remove a user with private layouts, rules, links, tokens and invitations."""
+
+    @operation("GET", "/v1/users/{id}/tokens")
+    def list_user_tokens(self, *, id: str) -> schemas.UserTokenList:
+        """List the tokens that end when a user is disabled or removed."""
+
+    @operation("GET", "/v1/removed-users")
+    def list_removed_users(self) -> schemas.RemovedUserList:
+        """List the removed users of the provider and of Home Assistant, who are kept out."""
+
+    @operation("DELETE", "/v1/removed-users/{id}")
+    def readmit_user(self, *, id: str) -> None:
+        """Let a removed user sign in again, as a new user."""
 
     @operation("GET", "/v1/notifications")
     def list_notifications(
@@ -373,7 +386,7 @@ class ClientOperations:
 
     @operation("POST", "/v1/frigate-imports")
     def import_frigate(
-        self, *, file: str, variables: str = ..., dry_run: bool = ...
+        self, *, file: str, variables: str = ..., dry_run: bool = ..., same_camera: bool = ...
     ) -> schemas.FrigateImportOut:
         """Add the cameras of Frigate's settings file, with zones and retention."""
 
@@ -410,7 +423,9 @@ class ClientOperations:
         """Store the present position of a camera in it."""
 
     @operation("POST", "/v1/cameras/{id}/ptz/preset")
-    def go_to_preset(self, *, id: str, preset: str) -> schemas.PresetOut:
+    def go_to_preset(
+        self, *, id: str, preset: str, return_after_s: float | None = ...
+    ) -> schemas.PresetOut:
         """Turn a camera to a stored position."""
 
     @operation("DELETE", "/v1/cameras/{id}/presets/{preset}")
@@ -451,6 +466,7 @@ class ClientOperations:
         speech: bool = ...,
         min_score: dict[str, float] = ...,
         min_area: dict[str, float] = ...,
+        rotation: Literal[0, 90, 180, 270] = ...,
         id: str = ...,
         detect_url: str = ...,
         transport: Literal["auto", "tcp", "udp", "http", "websocket"] = ...,
@@ -458,6 +474,7 @@ class ClientOperations:
         enabled: bool = ...,
         weight: float = ...,
         site: str = ...,
+        same_camera: bool | None = ...,
     ) -> schemas.CameraOut:
         """Add a camera and record it."""
 
@@ -492,6 +509,7 @@ class ClientOperations:
         speech: bool = ...,
         min_score: dict[str, float] = ...,
         min_area: dict[str, float] = ...,
+        rotation: Literal[0, 90, 180, 270] = ...,
         detect_url: str = ...,
         transport: Literal["auto", "tcp", "udp", "http", "websocket"] = ...,
         keep: str | None = ...,
@@ -508,6 +526,10 @@ class ClientOperations:
     @operation("GET", "/v1/cameras/{id}/pipeline")
     def get_pipeline(self, *, id: str) -> schemas.PipelineOut:
         """Get the GStreamer pipeline of a camera as a graph."""
+
+    @operation("GET", "/v1/removed-cameras")
+    def list_removed_cameras(self) -> schemas.RemovedCameraList:
+        """List the removed cameras, whose ids no new camera gets."""
 
     @operation("POST", "/v1/cameras/{id}/restore")
     def restore_camera(self, *, id: str, version: int, site: str = ...) -> schemas.CameraOut:
@@ -544,6 +566,14 @@ class ClientOperations:
     @operation("GET", "/v1/cameras/{id}/streams")
     def get_streams(self, *, id: str) -> schemas.CameraStreamsOut:
         """List the main and the sub stream of a camera with their size and cost."""
+
+    @operation("GET", "/v1/cameras/{id}/turned-away")
+    def list_turned_away(self, *, id: str) -> schemas.TurnedAwayList:
+        """List the times at which a camera was turned away from its masks."""
+
+    @operation("POST", "/v1/cameras/{id}/ptz/confirm-masks")
+    def confirm_masks(self, *, id: str) -> None:
+        """Confirm that the masks of a camera fit its present view."""
 
     @operation("POST", "/v1/cases", {"idempotency_key": "Idempotency-Key"})
     def keep_footage(
@@ -1021,6 +1051,7 @@ class ClientOperations:
         idempotency_key: str | None = ...,
         files: list[schemas.FileToImport],
         name: str = ...,
+        same_camera: bool | None = ...,
     ) -> schemas.FootageImport:
         """Store and analyse uploaded video files as a camera's past."""
 
@@ -1034,6 +1065,7 @@ class ClientOperations:
         idempotency_key: str | None = ...,
         files: list[schemas.FileToImport],
         name: str = ...,
+        same_camera: bool | None = ...,
     ) -> schemas.OperationStatus:
         """Begin `import_footage` as an operation."""
 

@@ -20,6 +20,7 @@ class UserOut(TypedDict):
     role: Literal["admin", "operator", "viewer"] | None
     grants: list[Grant]
     enabled: bool
+    confirmed: bool
     uses_codes: bool
     passkeys: list[PasskeyOut]
     invited_until: str | None
@@ -66,6 +67,15 @@ UserList = TypedDict("UserList", {"items": list[UserOut], "next_cursor": NotRequ
 
 class InvitationOut(UserOut):
     link: str
+
+
+UserTokenList = TypedDict(
+    "UserTokenList", {"items": list[TokenOut], "next_cursor": NotRequired[None]}
+)
+RemovedUserOut = TypedDict("RemovedUserOut", {"id": str, "name": str, "kind": str, "removed": str})
+RemovedUserList = TypedDict(
+    "RemovedUserList", {"items": list[RemovedUserOut], "next_cursor": NotRequired[None]}
+)
 
 
 class NotificationOut(TypedDict):
@@ -719,6 +729,7 @@ class CameraOut(TypedDict):
     speech: NotRequired[bool]
     min_score: NotRequired[dict[str, float]]
     min_area: NotRequired[dict[str, float]]
+    rotation: NotRequired[Literal[0, 90, 180, 270]]
     id: str
     name: str
     groups: list[str]
@@ -748,6 +759,12 @@ FleetStatusOut = TypedDict(
     "FleetStatusOut", {"items": list[CameraStateOut], "next_cursor": str | None}
 )
 PipelineOut = TypedDict("PipelineOut", {"launch": str, "graph": str})
+RemovedCameraOut = TypedDict(
+    "RemovedCameraOut", {"id": str, "name": str, "url": str, "site": str, "removed": str}
+)
+RemovedCameraList = TypedDict(
+    "RemovedCameraList", {"items": list[RemovedCameraOut], "next_cursor": NotRequired[None]}
+)
 
 
 class LayoutOut(TypedDict):
@@ -782,6 +799,12 @@ class CameraStreamsOut(TypedDict):
     fit: Literal["same", "squeezed", "cropped", "letterboxed"] | None
     area: list[float] | None
     restream_urls: NotRequired[list[str]]
+
+
+TurnedAwayOut = TypedDict("TurnedAwayOut", {"start": str, "end": str | None})
+TurnedAwayList = TypedDict(
+    "TurnedAwayList", {"items": list[TurnedAwayOut], "next_cursor": NotRequired[None]}
+)
 
 
 class KeptClipOut(TypedDict):

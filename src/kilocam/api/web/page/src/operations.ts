@@ -3,7 +3,7 @@ export type SessionOut = { tenant: string; role: string; subject: string; name: 
 export type SignedIn = { signed_in: boolean; };
 export type Grant = { role?: "operator" | "viewer"; groups?: Array<string>; cameras?: Array<string>; };
 export type PasskeyOut = { id: string; name: string; };
-export type UserOut = { id: string; name: string; kind: string; role: "admin" | "operator" | "viewer" | null; grants: Array<Grant>; enabled: boolean; uses_codes: boolean; passkeys: Array<PasskeyOut>; invited_until: string | null; };
+export type UserOut = { id: string; name: string; kind: string; role: "admin" | "operator" | "viewer" | null; grants: Array<Grant>; enabled: boolean; confirmed: boolean; uses_codes: boolean; passkeys: Array<PasskeyOut>; invited_until: string | null; };
 export type CodeKeyOut = { key: string; uri: string; };
 export type PasskeyHandleOut = { user_handle: string; };
 export type HttpsOut = { url: string; fingerprint: string; authority_fingerprint: string; listen: string; problem: string; may_change: boolean; is_in_settings: boolean; };
@@ -14,7 +14,10 @@ export type NewTokenOut = { id: string; tenant: string; role: string; name: stri
 export type TokenOut = { id: string; tenant: string; role: string; name: string; created: string; expires: string | null; revoked: string | null; };
 export type TokenList = { items: Array<TokenOut>; next_cursor: string | null; };
 export type UserList = { items: Array<UserOut>; next_cursor?: null; };
-export type InvitationOut = { id: string; name: string; kind: string; role: "admin" | "operator" | "viewer" | null; grants: Array<Grant>; enabled: boolean; uses_codes: boolean; passkeys: Array<PasskeyOut>; invited_until: string | null; link: string; };
+export type InvitationOut = { id: string; name: string; kind: string; role: "admin" | "operator" | "viewer" | null; grants: Array<Grant>; enabled: boolean; confirmed: boolean; uses_codes: boolean; passkeys: Array<PasskeyOut>; invited_until: string | null; link: string; };
+export type UserTokenList = { items: Array<TokenOut>; next_cursor?: null; };
+export type RemovedUserOut = { id: string; name: string; kind: string; removed: string; };
+export type RemovedUserList = { items: Array<RemovedUserOut>; next_cursor?: null; };
 export type NotificationOut = { id: number; rule_name: string; kind: string; camera: string; label: string; problem_kind: string; is_over: boolean; ended: string | null; cause: string; event_id: string; at: string; count: number; acknowledged: boolean; problem: string; not_checked: boolean; detail: Record<string, string>; };
 export type NotificationList = { silent_regions?: Array<string>; items: Array<NotificationOut>; next_cursor: string | null; };
 export type PushKeyOut = { key: string; };
@@ -91,15 +94,19 @@ export type CardOut = { state: "off" | "on" | "unavailable"; problem?: string; w
 export type CameraFaultOut = { class: string; text: string; start: string; event_id: string; };
 export type CameraStatusOut = { state: string; since: string | null; reason: string; bitrate_bps: number; fps: number; last_packet_at: string | null; faults?: Array<CameraFaultOut>; transport?: string; lost_packets?: number; pipeline?: string; sub_stream_problem?: string; cause?: string; };
 export type ImportedFootageOut = { start: string; end: string; last_start: string; };
-export type CameraOut = { record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; min_score?: Record<string, number>; min_area?: Record<string, number>; id: string; name: string; groups: Array<string>; labels: Array<string>; classes: Array<string>; tenant: string; url: string; detect_url: string; transport: string; keep: string | null; enabled: boolean; weight: number; declared: boolean; version: number; created: string; updated: string; status: CameraStatusOut; site?: string; site_allows?: string; has_address?: boolean; imported?: ImportedFootageOut | null; };
+export type CameraOut = { record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; min_score?: Record<string, number>; min_area?: Record<string, number>; rotation?: 0 | 90 | 180 | 270; id: string; name: string; groups: Array<string>; labels: Array<string>; classes: Array<string>; tenant: string; url: string; detect_url: string; transport: string; keep: string | null; enabled: boolean; weight: number; declared: boolean; version: number; created: string; updated: string; status: CameraStatusOut; site?: string; site_allows?: string; has_address?: boolean; imported?: ImportedFootageOut | null; };
 export type CameraList = { items: Array<CameraOut>; next_cursor: string | null; };
 export type CameraStateOut = { id: string; status: CameraStatusOut; };
 export type FleetStatusOut = { items: Array<CameraStateOut>; next_cursor: string | null; };
 export type PipelineOut = { launch: string; graph: string; };
+export type RemovedCameraOut = { id: string; name: string; url: string; site: string; removed: string; };
+export type RemovedCameraList = { items: Array<RemovedCameraOut>; next_cursor?: null; };
 export type LayoutOut = { id: string; name: string; cameras: Array<string>; shared?: boolean; positions?: Record<string, Array<number>>; has_plan: boolean; };
 export type LayoutList = { items: Array<LayoutOut>; next_cursor?: null; };
 export type CameraStreamOut = { name: "main" | "sub"; state: string; reason: string; recorded: boolean; analysed: boolean; codec: string; width: number; height: number; has_audio: boolean; fps: number; bitrate_bps: number; bytes_per_day: number; };
 export type CameraStreamsOut = { items: Array<CameraStreamOut>; fit: "same" | "squeezed" | "cropped" | "letterboxed" | null; area: Array<number> | null; restream_urls?: Array<string>; };
+export type TurnedAwayOut = { start: string; end: string | null; };
+export type TurnedAwayList = { items: Array<TurnedAwayOut>; next_cursor?: null; };
 export type KeptClipOut = { start: string; end: string; id: string; camera: string; camera_name: string; recorded: number; masked: boolean; left_out: string; file_name: string; size: number; sha256: string; };
 export type CaseEventOut = { id: string; camera: string; title: string; at: string; };
 export type CaseNoteOut = { text: string; author: string; at: string; };
@@ -288,7 +295,7 @@ export type Operations = {
   get_certificate: [{ }, Blob];
   create_link: [{ }, LinkOut];
   list_sites: [{ }, SiteList];
-  create_token: [{ role: "admin" | "operator" | "viewer" | "service" | "site"; name?: string; expires_in?: string | null; }, NewTokenOut];
+  create_token: [{ role: "admin" | "operator" | "viewer" | "service" | "site"; name?: string; expires_in?: string | null; same_site?: boolean; }, NewTokenOut];
   list_tokens: [{ cursor?: string | null; limit?: number; }, TokenList];
   revoke_token: [{ id: string; }, null];
   list_users: [{ }, UserList];
@@ -296,6 +303,9 @@ export type Operations = {
   renew_invitation: [{ id: string; }, InvitationOut];
   change_user: [{ id: string; role?: "admin" | "operator" | "viewer" | null; grants?: Array<Grant>; enabled?: boolean; }, UserOut];
   remove_user: [{ id: string; }, null];
+  list_user_tokens: [{ id: string; }, UserTokenList];
+  list_removed_users: [{ }, RemovedUserList];
+  readmit_user: [{ id: string; }, null];
   list_notifications: [{ cursor?: string | null; limit?: number; about?: "visitors" | "system" | null; }, NotificationList];
   acknowledge_notifications: [{ ids: Array<number>; }, null];
   get_push_key: [{ }, PushKeyOut];
@@ -330,24 +340,25 @@ export type Operations = {
   find_streams: [{ url: string; onvif?: boolean; brand?: string; user?: string; password?: string; site?: string; }, FoundStreamsOut];
   find_sub_stream: [{ id: string; use?: "never" | "without_advice" | "always"; }, SubStreamOut];
   get_storage: [{ }, StorageOut];
-  import_frigate: [{ file: string; variables?: string; dry_run?: boolean; }, FrigateImportOut];
+  import_frigate: [{ file: string; variables?: string; dry_run?: boolean; same_camera?: boolean; }, FrigateImportOut];
   get_controls: [{ id: string; }, ControlsOut];
   move_camera: [{ id: string; pan?: number; tilt?: number; zoom?: number; seconds?: number; }, null];
   stop_camera: [{ id: string; }, null];
   go_home: [{ id: string; }, null];
   list_presets: [{ id: string; }, PresetList];
   save_preset: [{ id: string; name: string; }, PresetOut];
-  go_to_preset: [{ id: string; preset: string; }, PresetOut];
+  go_to_preset: [{ id: string; preset: string; return_after_s?: number | null; }, PresetOut];
   remove_preset: [{ id: string; preset: string; }, PresetOut];
   get_device: [{ id: string; }, DeviceOut];
   get_card: [{ id: string; }, CardOut];
   list_cameras: [{ cursor?: string | null; limit?: number; }, CameraList];
-  add_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; min_score?: Record<string, number>; min_area?: Record<string, number>; id?: string; detect_url?: string; transport?: "auto" | "tcp" | "udp" | "http" | "websocket"; keep?: string | null; enabled?: boolean; weight?: number; site?: string; }, CameraOut];
+  add_camera: [{ url: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; min_score?: Record<string, number>; min_area?: Record<string, number>; rotation?: 0 | 90 | 180 | 270; id?: string; detect_url?: string; transport?: "auto" | "tcp" | "udp" | "http" | "websocket"; keep?: string | null; enabled?: boolean; weight?: number; site?: string; same_camera?: boolean | null; }, CameraOut];
   get_status: [{ cursor?: string | null; limit?: number; }, FleetStatusOut];
   get_camera: [{ id: string; }, CameraOut];
-  change_camera: [{ id: string; url?: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; min_score?: Record<string, number>; min_area?: Record<string, number>; detect_url?: string; transport?: "auto" | "tcp" | "udp" | "http" | "websocket"; keep?: string | null; enabled?: boolean; weight?: number; version?: number | null; }, CameraOut];
+  change_camera: [{ id: string; url?: string; brand?: string; sub_stream?: boolean; user?: string; password?: string; name?: string; groups?: Array<string>; labels?: Array<string>; classes?: Array<string>; record?: "main" | "sub" | "both"; onvif_url?: string; camera_events?: "off" | "add" | "trigger" | "replace"; fill_gaps?: boolean; health?: boolean; ocr?: boolean; speech?: boolean; min_score?: Record<string, number>; min_area?: Record<string, number>; rotation?: 0 | 90 | 180 | 270; detect_url?: string; transport?: "auto" | "tcp" | "udp" | "http" | "websocket"; keep?: string | null; enabled?: boolean; weight?: number; version?: number | null; }, CameraOut];
   remove_camera: [{ id: string; }, null];
   get_pipeline: [{ id: string; }, PipelineOut];
+  list_removed_cameras: [{ }, RemovedCameraList];
   restore_camera: [{ id: string; version: number; site?: string; }, CameraOut];
   list_layouts: [{ }, LayoutList];
   put_layout: [{ id: string; name: string; cameras: Array<string>; shared?: boolean; positions?: Record<string, Array<number>>; }, LayoutOut];
@@ -355,6 +366,8 @@ export type Operations = {
   put_plan: [{ id: string; body: Blob; }, null];
   get_plan: [{ id: string; }, Blob];
   get_streams: [{ id: string; }, CameraStreamsOut];
+  list_turned_away: [{ id: string; }, TurnedAwayList];
+  confirm_masks: [{ id: string; }, null];
   keep_footage: [{ idempotency_key?: string | null; cameras: Array<string>; from: string; to: string; name?: string; id?: string; note?: string; event?: string | null; masked?: boolean; }, CaseOut];
   list_cases: [{ }, CaseList];
   remove_case: [{ id: string; }, null];
@@ -401,7 +414,7 @@ export type Operations = {
   get_snapshot: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; at?: string | null; width?: number | null; part?: string; key_frame?: boolean; }, Blob];
   get_clip: [{ id: string; from: string; to: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; h265?: "no" | "yes"; idempotency_key?: string | null; }, Blob];
   get_timelapse: [{ id: string; from: string; to: string; flat?: string; seconds?: number; idempotency_key?: string | null; }, Blob];
-  import_footage: [{ id: string; idempotency_key?: string | null; files: Array<FileToImport>; name?: string; }, FootageImport];
+  import_footage: [{ id: string; idempotency_key?: string | null; files: Array<FileToImport>; name?: string; same_camera?: boolean | null; }, FootageImport];
   get_upload_limits: [{ }, UploadLimits];
   upload_video: [{ name?: string; fps?: number | null; body: Blob; }, VideoUpload];
   delete_upload: [{ id: string; }, null];
@@ -537,6 +550,9 @@ export const ROUTES = {
   renew_invitation: ["POST", "/v1/users/{id}/invitation"],
   change_user: ["PATCH", "/v1/users/{id}"],
   remove_user: ["DELETE", "/v1/users/{id}"],
+  list_user_tokens: ["GET", "/v1/users/{id}/tokens"],
+  list_removed_users: ["GET", "/v1/removed-users"],
+  readmit_user: ["DELETE", "/v1/removed-users/{id}"],
   list_notifications: ["GET", "/v1/notifications"],
   acknowledge_notifications: ["POST", "/v1/notifications/acknowledge"],
   get_push_key: ["GET", "/v1/push"],
@@ -589,6 +605,7 @@ export const ROUTES = {
   change_camera: ["PATCH", "/v1/cameras/{id}"],
   remove_camera: ["DELETE", "/v1/cameras/{id}"],
   get_pipeline: ["GET", "/v1/cameras/{id}/pipeline"],
+  list_removed_cameras: ["GET", "/v1/removed-cameras"],
   restore_camera: ["POST", "/v1/cameras/{id}/restore"],
   list_layouts: ["GET", "/v1/layouts"],
   put_layout: ["PUT", "/v1/layouts/{id}"],
@@ -596,6 +613,8 @@ export const ROUTES = {
   put_plan: ["PUT", "/v1/layouts/{id}/plan"],
   get_plan: ["GET", "/v1/layouts/{id}/plan"],
   get_streams: ["GET", "/v1/cameras/{id}/streams"],
+  list_turned_away: ["GET", "/v1/cameras/{id}/turned-away"],
+  confirm_masks: ["POST", "/v1/cameras/{id}/ptz/confirm-masks"],
   keep_footage: ["POST", "/v1/cases"],
   list_cases: ["GET", "/v1/cases"],
   remove_case: ["DELETE", "/v1/cases/{id}"],
