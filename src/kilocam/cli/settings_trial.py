@@ -12,7 +12,7 @@ from dataclasses import asdict, replace
 from pathlib import Path
 
 from kilocam.cli.check_result import CheckResult
-from kilocam.cli.doctor import examine_form
+from kilocam.cli.doctor import examine_form, examine_key
 from kilocam.cli.doctor_network import examine_mail
 from kilocam.cli.settings_check import check_settings
 from kilocam.core import ConfigError
@@ -46,6 +46,8 @@ def find_obstacles(installation: Installation, keys: Collection[str]) -> Iterato
             _prepare_folders(installation)
     except ConfigError as error:
         yield CheckResult(name=key, ok=False, text=str(error))
+    if (llm := installation.settings.llm).base_url and {"llm.api_key", "llm.base_url"} & {*keys}:
+        yield from (replace(e, name="llm.api_key") for e in [examine_key(llm)] if not e.ok)
     guarded = {check: key for key, check in _GUARDED.items() if key in keys}
     forms = {form_keys()[key] for key in guarded.values()}
     for form in forms if _store_folder(installation) else forms - {"store"}:  # S3 may come later
