@@ -151,7 +151,8 @@ class ModelServer:
     script: deque[Act] = field(default_factory=lambda: deque([says("A person walks by.")]))
     asked: list[Asked] = field(default_factory=list)
     port: int = 0
-    other_paths: Act = field(default_factory=lambda: answers(b"404 page not found", 404))
+    other_paths: Act | None = None
+    """For requests outside `/v1`, in place of the script."""
     list_headers: dict[str, str] = field(default_factory=dict)
     """Those of the last request for the list of models."""
 
@@ -171,7 +172,7 @@ class ModelServer:
                 pairs = (line.partition(": ") for line in lines if line)
                 headers = {name.lower(): value for name, _, value in pairs}
                 body = await reader.readexactly(int(headers.get("content-length", 0)))
-                if " /v1/" not in first:
+                if self.other_paths and " /v1/" not in first:
                     await self.other_paths(writer)
                     continue
                 if first.startswith("GET /v1/models "):
