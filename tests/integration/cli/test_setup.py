@@ -18,7 +18,7 @@ from kilocam.analysis.model_catalogue.entries import CATALOGUE
 from kilocam.analysis.model_catalogue.installer import ModelInstaller
 from kilocam.analysis.models.install_state import install_problem
 from kilocam.analysis.models.manifest import (
-    ENGLISH_SPEECH_MODEL,
+    FORMER_SPEECH_MODEL,
     SPEECH_MODEL,
     SPEECH_RUNTIME,
     YOLOX_MODEL,
@@ -117,10 +117,10 @@ def speech(cache: Path) -> SpeechModelChoice:
     return SpeechModelChoice(cache / "models")
 
 
-def test_setup_keeps_the_english_speech_model(cache: Path, speech: SpeechModelChoice) -> None:
+def test_setup_replaces_the_english_speech_model(cache: Path, speech: SpeechModelChoice) -> None:
     (speech.directory / "model.bin").write_bytes(b"weights")
     manifest = ModelManifest(
-        name=ENGLISH_SPEECH_MODEL,
+        name=FORMER_SPEECH_MODEL,
         version="0.1.0",
         file="model.bin",
         licence="MIT",
@@ -131,11 +131,8 @@ def test_setup_keeps_the_english_speech_model(cache: Path, speech: SpeechModelCh
     (speech.directory / f"{manifest.name}.json").write_text(manifest.to_json())
     done = _run(cache)
 
-    assert f"{ENGLISH_SPEECH_MODEL}: already in" in done.stderr
-    assert SPEECH_MODEL not in done.stderr
-    assert speech.load().network == b"weights"
-    assert examine_speech(speech, "en").ok
-    assert f"models add {SPEECH_MODEL}" in examine_speech(speech, "de").remedy
+    assert f"models add {SPEECH_MODEL}" in done.stderr  # it has no internet
+    assert f"models add {SPEECH_MODEL}" in examine_speech(speech, "en").remedy
 
 
 def test_new_setup_wants_only_the_multilingual_model(
@@ -145,7 +142,7 @@ def test_new_setup_wants_only_the_multilingual_model(
 
     assert done.returncode == 0  # although it has no internet
     assert f"models add {SPEECH_MODEL}" in done.stderr
-    assert ENGLISH_SPEECH_MODEL not in done.stderr
+    assert FORMER_SPEECH_MODEL not in done.stderr
     assert f"models add {SPEECH_MODEL}" in examine_speech(speech, "en").remedy
 
 

@@ -21,7 +21,7 @@ from pydantic import TypeAdapter, ValidationError
 from kilocam.analysis import model_catalogue
 from kilocam.analysis.errors import SetupError
 from kilocam.analysis.machine_models.model_orders import ModelOrder, ModelOrders
-from kilocam.analysis.model_catalogue.entries import CATALOGUE
+from kilocam.analysis.model_catalogue.entries import CATALOGUE, own_entry
 from kilocam.analysis.model_catalogue.installer import (
     ModelInstaller,
     add_detector,
@@ -29,7 +29,13 @@ from kilocam.analysis.model_catalogue.installer import (
 )
 from kilocam.analysis.model_catalogue.status import catalogue_status, folder_entries, is_writable
 from kilocam.analysis.models.install_state import InstallFiles
-from kilocam.analysis.models.manifest import is_installed, models_directory
+from kilocam.analysis.models.manifest import (
+    FORMER_SPEECH_MODEL,
+    SPEECH_MODEL,
+    SPEECH_MODELS,
+    is_installed,
+    models_directory,
+)
 from kilocam.core import KilocamError, now_us
 from kilocam.core.background import cancel_tasks
 from kilocam.core.bus import Bus, PeerGroup
@@ -148,7 +154,13 @@ class ModelManager:
 
         So when it becomes the first of several, the others get its models, however they were added.
         """
-        work = self._follow_orders if is_shared else self._write_orders
+        keep = self._follow_orders if is_shared else self._write_orders
+        speech_order = ModelOrder(id=SPEECH_MODEL, is_wanted=True, at_us=now_us())
+
+        async def work() -> None:
+            await self._replace_speech_model(speech_order)
+            await keep()
+
         task = "following orders for models"
         self._start(task, partial(_repeat, work, task, 1 if is_shared else _ALONE_CHECKS))
 
@@ -161,6 +173,17 @@ class ModelManager:
 
         task = f"adding model {name}"
         self._start(task, partial(_repeat, follow, task))
+
+    async def _replace_speech_model(self, order: ModelOrder) -> None:
+        """Whoever had the former speech model gets the present one, which then deletes it."""
+        if not await asyncio.to_thread(is_installed, FORMER_SPEECH_MODEL, self._directory):
+            return
+        here = await self._own_models()
+        if not any(e.name in SPEECH_MODELS and e.state == "installed" for e in here.models):
+            await self._follow([order], here)
+        elif here.is_writable:
+            former = ModelInstaller(own_entry(FORMER_SPEECH_MODEL), self._directory)
+            await asyncio.to_thread(former.remove)
 
     async def _follow_orders(self) -> None:
         here = await self._own_models()  # first, so that no order is older than this state
@@ -177,7 +200,7 @@ class ModelManager:
         names = {
             each.name
             for each in (await self._own_models()).models
-            if each.state == "installed" and not (each.is_own or CATALOGUE[each.name].is_retired)
+            if each.state == "installed" and not each.is_own
         }
         if names != self._written:
             await self._orders.want_exactly(names)

@@ -35,6 +35,7 @@ from kilocam.analysis.model_catalogue.sources import (
 from kilocam.analysis.models.install_state import InstallFiles
 from kilocam.analysis.models.manifest import (
     FORMER_SOUND_MODEL,
+    FORMER_SPEECH_MODEL,
     SOUND_MODEL,
     ModelManifest,
     is_installed,
@@ -371,7 +372,7 @@ def check_detector_size(size_bytes: int, directory: Path) -> None:
 
 
 def _check_name(name: str) -> None:
-    if name in (*CATALOGUE, FORMER_SOUND_MODEL):
+    if name in (*CATALOGUE, FORMER_SOUND_MODEL, FORMER_SPEECH_MODEL):
         raise SetupError(f"{name} is a model of the catalogue; choose another name")
     if not re.fullmatch(r"[a-z0-9][a-z0-9_-]{0,59}", name):
         raise SetupError(f"the name {name!r} is not valid; use up to 60 of a-z, 0-9, - and _")

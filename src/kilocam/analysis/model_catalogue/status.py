@@ -27,9 +27,7 @@ from kilocam.events.kinds.model_states import CatalogueStatus, InstallState
 
 def catalogue_status(directory: Path) -> list[CatalogueStatus]:
     """The state of every entry. It reads no weights, so it does not notice changed ones."""
-    entries = folder_entries(directory)
-    statuses = (entry_status(entry, directory) for entry in entries.values())
-    return [e for e in statuses if e.state != "available" or not entries[e.name].is_retired]
+    return [entry_status(entry, directory) for entry in folder_entries(directory).values()]
 
 
 def folder_entries(directory: Path) -> dict[str, CatalogueEntry]:

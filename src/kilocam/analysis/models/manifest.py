@@ -31,9 +31,9 @@ OCR_MODEL = "ppocr-v6-small"
 SPEECH_MODEL = "whisper-base"
 """The speech model of new installations; `speech_models.py` chooses the one in use."""
 SMALL_SPEECH_MODEL, TINY_SPEECH_MODEL = "whisper-small", "whisper-tiny"
-ENGLISH_SPEECH_MODEL = "whisper-tiny-en"
-"""Earlier releases installed it. It is kept and repaired, but not offered."""
-SPEECH_MODELS = (SMALL_SPEECH_MODEL, SPEECH_MODEL, TINY_SPEECH_MODEL, ENGLISH_SPEECH_MODEL)
+FORMER_SPEECH_MODEL = "whisper-tiny-en"
+"""Earlier releases installed it. It invents English for other languages, so it is never used."""
+SPEECH_MODELS = (SMALL_SPEECH_MODEL, SPEECH_MODEL, TINY_SPEECH_MODEL)
 """The best first."""
 SOUND_MODEL = "yamnet"
 """Without it only speech is recognised in audio."""

@@ -6,10 +6,17 @@ from pathlib import Path
 
 import click
 
-from kilocam.analysis.model_catalogue.entries import CATALOGUE, CatalogueEntry
+from kilocam.analysis.model_catalogue.entries import CATALOGUE, CatalogueEntry, own_entry
 from kilocam.analysis.model_catalogue.installer import ModelInstaller, add_detector
 from kilocam.analysis.model_catalogue.status import catalogue_status, entry_status, folder_entries
-from kilocam.analysis.models.manifest import SPEECH_MODELS, cache_directory
+from kilocam.analysis.models.manifest import (
+    FORMER_SOUND_MODEL,
+    FORMER_SPEECH_MODEL,
+    SOUND_MODEL,
+    SPEECH_MODEL,
+    SPEECH_MODELS,
+    cache_directory,
+)
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.cli.options import json_option
 from kilocam.cli.progress_line import ProgressLine
@@ -22,12 +29,20 @@ from kilocam.events.kinds.model_states import (
     OwnDetector,
 )
 
-_FORMER_NAMES = {each.replaces: each.name for each in CATALOGUE.values() if each.replaces}
+_FORMER_NAMES = {FORMER_SOUND_MODEL: SOUND_MODEL, FORMER_SPEECH_MODEL: SPEECH_MODEL}
+
+
+def _present_name(context: click.Context, _parameter: click.Parameter, name: str) -> str:
+    """Removing the former speech model must not remove the one that has replaced it."""
+    is_leftover = name == FORMER_SPEECH_MODEL and context.command.name == "remove"
+    return name if is_leftover else _FORMER_NAMES.get(name, name)
+
+
 _name = click.argument(
     "name",
     type=click.Choice([*CATALOGUE, *_FORMER_NAMES], case_sensitive=False),
     metavar="NAME",
-    callback=lambda _context, _parameter, name: _FORMER_NAMES.get(name, name),
+    callback=_present_name,
 )
 _cache = click.option(
     "--cache",
@@ -143,7 +158,7 @@ def add_own_detector(
 @json_option
 def remove(*, name: str, cache: Path | None, as_json: bool) -> None:
     """Delete a model, or stop its installation and delete what was downloaded."""
-    _remove(CATALOGUE[name], _directory(cache), as_json=as_json)
+    _remove(CATALOGUE.get(name) or own_entry(name), _directory(cache), as_json=as_json)
 
 
 @models.command("remove-detector", epilog="\b\nExample:\n  kilocam models remove-detector yolo11m")

@@ -71,7 +71,8 @@ class AnalysisSettings(Section):
     speech_model: Literal[
         "", "whisper-tiny", "whisper-base", "whisper-small", "whisper-tiny-en"
     ] = ""
-    """Model that transcribes speech. Default: the best one that is installed."""
+    """Model that transcribes speech. Default, and in place of `whisper-tiny-en`: the best one
+    that is installed."""
     speech_share: _Cores | None = None
     """Cores for speech. Sounds get up to half as much again. Default: 0.5 for each 4 cores."""
     embedding_share: _Cores | None = None

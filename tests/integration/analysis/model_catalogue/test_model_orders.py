@@ -105,6 +105,14 @@ async def test_later_command_on_a_machine_outweighs_an_order(api, folder, mirror
     assert not mirror.requests
 
 
+async def test_former_speech_model_is_replaced_at_the_start(api, folder):
+    folder.mkdir()
+    (former := folder / "whisper-tiny-en.json").touch()
+    async with second_machine(api, folder):
+        await reaches(folder, "whisper-base", "failed")  # the mirror refuses it
+    assert former.exists()  # so the next start tries again
+
+
 async def test_cancelled_order_is_withdrawn_but_a_removal_stays(api, folder):
     orders = ModelOrders(api.stores.fleet.documents)
     async with ModelManager("second", api.stores.fleet.documents, directory=folder) as manager:

@@ -171,26 +171,20 @@ class WhisperRecogniser:
         )
 
     def _frame_count(self, spoken_count: int) -> int:
-        if not self._whisper.model.is_multilingual:  # its transcripts stay as they were
-            return _MAX_FRAMES
         return min(_MAX_FRAMES, max(_MIN_FRAMES, spoken_count + _SILENT_FRAMES))
 
     def _guess_language(self, encoded: object) -> dict[str, float]:
-        if not self._whisper.model.is_multilingual:
-            return {"en": 1.0}
         [guesses] = self._whisper.model.detect_language(encoded)
         return {token.strip("<|>"): probability for token, probability in guesses}
 
     def _decode(self, encoded: object, max_tokens: int, language: str) -> SpeechHypothesis:
         model = self._whisper.model
         words = Tokenizer(self._whisper.hf_tokenizer, model.is_multilingual, "transcribe", language)
-        prompt, beam_size = [*words.sot_sequence, words.no_timestamps], _BEAM_SIZE
-        if not model.is_multilingual:  # it would skip words, and cost more than it always has
-            prompt, beam_size = words.sot_sequence, 1
+        prompt = [*words.sot_sequence, words.no_timestamps]
         [found] = model.generate(
             encoded,
             [prompt],
-            beam_size=beam_size,
+            beam_size=_BEAM_SIZE,
             max_length=min(2 * max_tokens, _MAX_LENGTH),  # half of it is kept for a prompt
             return_scores=True,
             return_no_speech_prob=True,

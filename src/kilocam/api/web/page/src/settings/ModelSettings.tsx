@@ -45,7 +45,6 @@ export const PURPOSES: Record<string, string> = {
   "likeness-mobilenet-v2": t("Finds similar events, and searches by picture."),
   "ppocr-v6-small": t("Reads text and number plates."),
   yamnet: t("Recognises sounds, such as sirens, smoke alarms and barking."),
-  "whisper-tiny-en": t("Transcribes only English; whisper-base replaces it."),
 };
 /** The first run does not offer models that come with Kilocam, or replace each other.
  * The language model is larger than all others together, so it is chosen by itself.
