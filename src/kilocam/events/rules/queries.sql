@@ -144,3 +144,14 @@ order by c.start;
 select distinct event::text as id from rule_hit
 where tenant = $1 and camera = $2 and ordinal = -1
   and at between $3::timestamptz - interval '2 minutes' and $4::timestamptz + interval '2 minutes';
+
+-- name: swap_directions
+-- Gives all crossings of a line the other direction.
+with swapped as (
+  delete from rule_hit where tenant = $1 and camera = $2 and rule = $3 and kind = 'line' returning *
+)
+insert into rule_hit (tenant, camera, rule, at, event, ordinal, kind, version, label, direction,
+  value, uncertainty)
+select tenant, camera, rule, at, event, ordinal, kind, version, label,
+  case direction when 'left_to_right' then 'right_to_left' else 'left_to_right' end, value, uncertainty
+from swapped;

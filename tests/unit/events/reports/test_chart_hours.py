@@ -66,8 +66,14 @@ def test_local_half_hours_share_the_windows_of_a_utc_hour():
     assert window_shares(windows, windows, bounds, LATER_US)[1][0, :4].tolist() == [0.5, 1, 0.5, 0]
 
 
-def test_running_hour_and_long_windows_are_no_gaps():
-    windows = np.array([[360, 180, 90] + [0] * 21])
+def test_two_minutes_of_footage_are_no_full_hour():
+    windows = np.array([[57] + [0] * 23])
+    _, analysed = window_shares(windows, windows, hour_bounds(DAY, BERLIN), LATER_US)
+    assert analysed[0, 0] == pytest.approx(114 / 3600)
+
+
+def test_running_hour_is_no_gap():
+    windows = np.array([[1800, 900, 450] + [0] * 21])
     bounds = hour_bounds(DAY, BERLIN)
     _, analysed = window_shares(windows, windows, bounds, bounds[2] + HOUR_US // 4)
     assert analysed[0, :4].tolist() == [1, 0.5, 1, 0]

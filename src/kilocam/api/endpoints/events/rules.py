@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import asdict
+from functools import partial
 from typing import Annotated, Any, Literal
 from urllib.parse import quote
 
@@ -10,11 +11,12 @@ from pydantic import Field
 from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import OneCamera
 from kilocam.api.endpoints.events.events import Limit
-from kilocam.core import format_time
+from kilocam.core import CameraKey, format_time
 from kilocam.core.types.api_model import ApiModel, CameraId, Moment, PagedList, RangeIn, WholeList
 from kilocam.core.types.camera_rules import IGNORE_KIND
 from kilocam.core.types.object_classes import PACKAGE
 from kilocam.events import RuleHit, RuleHitStore, explain_unknown_class
+from kilocam.events.rules.line_direction import follow_line_direction
 from kilocam.events.rules.uncounted import UNCOUNTED
 from kilocam.events.visibility.camera_lookup import CameraLookup, refuse_unknown_cameras
 from kilocam.fleet import Fleet, OptionalName, Role, RuleTitle, StoredRule, load_rule_titles
@@ -269,8 +271,9 @@ class RuleEndpoints(EndpointSet):
             raise Problem(422, "invalid", f"only a zone can have the class {PACKAGE}: draw a zone")
         check_classes(given.classes, also=[PACKAGE])
         definition = _definition(given)
+        follow = partial(follow_line_direction, CameraKey(caller.tenant, given.id), given.name)
         put = await self._rules.put(
-            caller.tenant, given.id, given.name, definition, actor=caller.actor
+            caller.tenant, given.id, given.name, definition, actor=caller.actor, on_change=follow
         )
         await self._cameras.refresh_masks(caller.tenant, given.id)
         if given.title:

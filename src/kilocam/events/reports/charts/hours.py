@@ -27,8 +27,7 @@ _COMPLETE_SHARE = 0.9
 """Of the cameras' time for a complete hour, and of the cameras for a usual count."""
 _COMPARABLE_SHARE = 0.5
 """A camera's hour with less analysis is no part of a usual day."""
-_WINDOWS_AN_HOUR = (360, 1800)
-"""Windows begin every 2 s, or every 10 s in video without key frames."""
+_WINDOWS_AN_HOUR = 1800
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -78,12 +77,11 @@ def utc_hours(bounds: Sequence[int]) -> range:
 def window_shares(
     offered: Numbers, covered: Numbers, bounds: Sequence[int], now_us: int
 ) -> tuple[Numbers, Numbers]:
-    """The recorded and the analysed share of each local hour, from windows by UTC hour."""
+    """The recorded and the analysed share of each local hour, from windows of 2 s by UTC hour."""
     starts, edges = np.array(utc_hours(bounds)), np.array(bounds)
     ends = np.minimum(starts + HOUR_US, now_us)
     rates = offered * HOUR_US / np.maximum(ends - starts, 1)
-    full_rates = np.clip(rates.max(axis=1, keepdims=True, initial=0), *_WINDOWS_AN_HOUR)
-    recorded = np.minimum(rates / full_rates, 1)
+    recorded = np.minimum(rates / _WINDOWS_AN_HOUR, 1)
     # In a zone with half hours, a local hour has parts of two.
     overlaps = (np.minimum.outer(ends, edges[1:]) - np.maximum.outer(starts, edges[:-1])).clip(0)
     weights = overlaps / np.maximum(overlaps.sum(axis=0), 1)

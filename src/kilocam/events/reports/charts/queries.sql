@@ -1,14 +1,32 @@
 -- name: windows
--- Windows by camera and hour since $3: all of them, and those whose outcome ($5) loses no event.
-select camera, array_agg((date_part('epoch', hour - $3::timestamptz) / 3600)::int) as hours,
-  array_agg(offered) as offered, array_agg(covered) as covered
-from (
-  select camera, hour, sum(windows::int) as offered,
-    sum(case when outcome = any($5::text[]) then windows::int else 0 end) as covered
+-- Windows by camera and hour since $3: all of them, and those whose outcome ($5) loses no event. They
+-- are counted in units of 2 s, but begin up to 10 s apart, as the camera's key frames allow. Three
+-- hours with the same high number tell that distance. Otherwise the last windows of the fullest hour
+-- do. Of a site only the counts are stored, so three equal hours must do also with a low number.
+with counted as (
+  select camera, hour, max(last) as last, sum(windows::int) as offered,
+    sum(case when outcome = any($5::text[]) then windows::int else 0 end) as covered,
+    max(sum(windows::int)) over (partition by camera) as most
   from window_count
   where tenant = $1 and ($2::text[] is null or camera = any($2)) and hour >= $3 and hour < $4
   group by camera, hour
-) each group by camera;
+), cameras as (
+  select camera, most, count(*) filter (where offered >= 0.95 * most) >= 3 as is_steady,
+    max(last) filter (where offered = most) as last
+  from counted group by camera, most
+), scaled as materialized (
+  select camera, coalesce(
+    case when not (is_steady and most >= 1200) then (
+      select least(avg(step_s), 1.5 * percentile_cont(0.5) within group (order by step_s)) / 2 from (
+        select date_part('epoch', start - lag(start) over (order by start)) as step_s
+        from camera_windows($1, cameras.camera, last - interval '2 minutes', last + interval '1 s')
+      ) steps where step_s > 0 and step_s <= 11 having count(*) >= 5) end,
+    case when is_steady and most >= 340 then greatest(1, 1800.0 / most) else 1 end) as units
+  from cameras
+)
+select camera, array_agg((date_part('epoch', hour - $3::timestamptz) / 3600)::int) as hours,
+  array_agg(offered * units) as offered, array_agg(covered * units) as covered
+from counted join scaled using (camera) group by camera;
 
 -- name: disabled_spans
 -- By camera and hour since $3: in how many spans of five minutes all these classes were switched off.
