@@ -35,6 +35,8 @@ from kilocam.events.search.clock_times import local_time_us
 
 _MAX_PARTS = 32 * 24
 _SHOWN = 4
+_MAX_TIED = 20
+"""Of more with the same count, the rest is given as a number."""
 _MAX_LISTED = 31
 _DEFAULT_DAYS = 7
 
@@ -136,22 +138,21 @@ async def find_busiest(finder: EventFinder, plan: QuestionPlan, limit_s: float) 
         sums[name] += totals[key]
     sign = 1 if plan.fewest else -1
     ranked = sorted(names, key=lambda key: (sign * sums[names[key]], sign * totals[key]))
-    shown = [
-        f"{name} ({sums[name]})"
-        for name in dict.fromkeys(names[key] for key in ranked)
-        if sums[name] or plan.fewest
-    ][:_SHOWN]
+    order = [e for e in dict.fromkeys(names[key] for key in ranked) if sums[e] or plan.fewest]
+    shown = [f"{name} ({sums[name]})" for name in order]
+    tied = sum(sums[name] == sums[order[0]] for name in order)
+    first, others = join_first(shown[:tied], _MAX_TIED), shown[tied:_SHOWN]
     camera, part = ranked[0]
     own = (each for each in found.events if each.camera == camera and found.has_all)
     hours = Counter(_name_hour(each.start_us, finder.zone) for each in own).most_common(1)
     text = join_parts(
-        translate("Quietest: {first}.", first=shown[0])
+        translate("Quietest: {first}.", first=first)
         if plan.fewest
-        else translate("Busiest: {first}.", first=shown[0]),
+        else translate("Busiest: {first}.", first=first),
         translate("Its busiest hour: {range}.", range=hours[0][0])
-        if hours and not plan.fewest
+        if hours and tied == 1 and not plan.fewest
         else "",
-        translate("Next: {others}.", others="; ".join(shown[1:])) if shown[1:] else "",
+        translate("Next: {others}.", others="; ".join(others)) if others else "",
         translate("In all: {matches}.", matches=describe_matches(found, total_count(counts))),
         found.missing_text,
         note,

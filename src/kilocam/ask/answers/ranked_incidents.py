@@ -32,7 +32,8 @@ from kilocam.events.weak_classes import sure_label
 MAX_LEAD = 3
 _MAX_DAYS = 8
 """Only the last days of a period are compared with others: each takes up to a second."""
-_MAX_PATHS = 200
+MAX_JUDGED = 200
+"""Events that are judged with their surroundings; further ones may be rated too low."""
 
 
 async def load_digests(finder: EventFinder, found: PlanResult) -> list[Digest]:
@@ -76,7 +77,7 @@ async def rank_incidents(
         return -points, *rank_event(facts.events[0], NO_PATH, finder.zone)[1:]
 
     wanted = [event for each in sorted(stories, key=rank) for event in list_candidates(each)]
-    paths |= await finder.data.paths([*map(whole_event, wanted[:_MAX_PATHS])])
+    paths |= await finder.data.paths([*map(whole_event, wanted[:MAX_JUDGED])])
     return [
         SummaryLine(each, tell_story(each, finder.now_us), judge_incident(each, finder.zone))
         for each in (add_paths(facts, paths) for facts in sorted(stories, key=rank))
@@ -118,8 +119,10 @@ def describe_lead(found: PlanResult, ranked: Sequence[SummaryLine]) -> str:
         return join_parts(_describe_leading(lead[0], scope), *map(_describe_leading, lead[1:]))
     if found.is_partial:
         return translate("I can't tell whether anything was unusual.")
-    return found.blind_text or translate(
-        "Nothing important was seen{where}{when}.", **describe_scope(found)
+    return (
+        found.blind_text
+        or found.unknown_text
+        or translate("Nothing important was seen{where}{when}.", **describe_scope(found))
     )
 
 

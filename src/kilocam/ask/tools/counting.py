@@ -164,6 +164,9 @@ def _describe_total(found: PlanResult, tally: _Tally, by: Grouping) -> Iterator[
     if by != "camera" and total:
         busiest = tally.by_camera.most_common(_MAX_CAMERAS)
         yield f"Busiest cameras: {', '.join(f'{camera} {many}' for camera, many in busiest)}."
+        least = busiest[-1][1]
+        if more := sum(many >= least for many in tally.by_camera.values()) - len(busiest):
+            yield f"{more} more cameras have {least} too."
 
 
 def _divide(finder: EventFinder, found: PlanResult, by: Grouping) -> list[_Part]:

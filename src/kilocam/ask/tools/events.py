@@ -4,7 +4,12 @@ from dataclasses import replace
 
 from kilocam.ask.answers.counts import count_events, is_countable, total_count
 from kilocam.ask.answers.open_questions import describe_problem, look_at
-from kilocam.ask.answers.ranked_incidents import describe_lead, load_digests, rank_incidents
+from kilocam.ask.answers.ranked_incidents import (
+    MAX_JUDGED,
+    describe_lead,
+    load_digests,
+    rank_incidents,
+)
 from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.ask.plan_result import MAX_CITATIONS
 from kilocam.ask.public_results import Chip
@@ -64,7 +69,7 @@ async def find_events(evidence: Evidence, given: FindArguments, limit_s: float) 
             describe_seen(found),
         ],
         notes=matches.notes,
-        facts=replace(facts, total=total),
+        facts=replace(facts, total=total if is_exact else 0),
         text=join_parts(f"{capitalise(text)}.", list_events(shown))
         if shown
         else found.blind_text or f"{capitalise(text)}.",
@@ -87,7 +92,8 @@ async def _list_important(evidence: Evidence, matches: Matches, given: FindArgum
     for row, text in zip(rows, reasons, strict=True):
         evidence.facts[row.handle].text += f", {text}"
     count = sum(each.importance.is_important for each in ranked)
-    amount = f"{count} important incidents, {len(shown)} listed"
+    is_exact = found.has_all and not found.is_partial and len(ranked) <= MAX_JUDGED
+    amount = f"{count}{'' if is_exact else ' or more'} important incidents, {len(shown)} listed"
     remarks = [f"({each})" if each else "(routine)" for each in reasons]
     present = {each.label for each in found.events} if found.has_all else KIND_OF
     return Outcome(
@@ -98,7 +104,8 @@ async def _list_important(evidence: Evidence, matches: Matches, given: FindArgum
         ],
         notes=matches.notes,
         facts=replace(
-            matches.make_facts(evidence, f"{amount}, {given.when}", present), total=count
+            matches.make_facts(evidence, f"{amount}, {given.when}", present),
+            total=count if is_exact else 0,
         ),
         text=describe_lead(found, ranked),
         chips=make_chips(finder, found.plan),
