@@ -96,7 +96,22 @@ def _unseen_share(each: CameraCoverage) -> float:
     gaps = join_gaps(each.gaps)
     start_us = gaps.pop(0).end_us if _describe_start(each) else each.start_us
     unseen_us = sum(map(_length_us, gaps)) + each.unanalysed_us
-    return min(1.0, unseen_us / max(1, each.end_us - start_us))
+    seen = max(0.0, 1 - unseen_us / max(1, each.end_us - start_us))
+    return 1 - seen * (1 - _skipped_share(each))
+
+
+def _skipped_share(each: CameraCoverage) -> float:
+    """The share of skipped windows that needed analysis; 1 if no footage was analysed."""
+    left_to_camera = each.skipped.get("camera", 0)
+    if not (_was_analysed(each) or left_to_camera):
+        return float(bool(each.recorded))
+    missed = sum(_unanalysed(each).values()) - left_to_camera
+    return missed / (each.looked + sum(each.skipped.values()))
+
+
+def lacks_analysis(found: Sequence[CameraCoverage]) -> bool:
+    """Whether some footage waits for analysis, was skipped, or was never offered to it."""
+    return any(each.unanalysed_us or _skipped_share(each) for each in found)
 
 
 def describe_missing(found: Sequence[CameraCoverage], cameras: int) -> str:

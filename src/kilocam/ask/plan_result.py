@@ -10,6 +10,7 @@ from kilocam.ask.coverage_text import (
     is_mostly_erased,
     is_mostly_unseen,
     is_unrecorded,
+    lacks_analysis,
 )
 from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import QuestionPlan
@@ -84,6 +85,15 @@ class PlanResult:
         if self.from_us is not None and is_mostly_unseen(self.coverage):
             return translate("Most of that time was not recorded or not analysed, so I can't tell.")
         return ""
+
+    @property
+    def unknown_text(self) -> str:
+        """What a summary says in place of a denial if footage was not analysed; else empty."""
+        if not lacks_analysis(self.coverage):
+            return ""
+        return self.blind_text or translate(
+            "Some footage of that time is not analysed, so I can't tell about all of it."
+        )
 
     @property
     def missing_text(self) -> str:

@@ -237,6 +237,36 @@ def test_busiest(question, zone, begins, cites):
     assert cited(reply) == list(cites)
 
 
+def test_all_cameras_that_tie_are_the_busiest():
+    data = House(at("a", 9.1), at("b", 10.2, camera="door-1"))
+    reply = ask("which camera was the busiest today?", data)
+    assert reply.headline == "Busiest: door-0 (1) and door-1 (1)."
+    assert "Next" not in reply.answer
+
+
+@pytest.mark.parametrize("question", ["what happened today?", "anything unusual today?"])
+@pytest.mark.parametrize(
+    ("looked", "skipped"),
+    [(0, {}), (0, {"failed": 900}), (9, {"overload": 900}), (900, {"away": 90})],
+)
+def test_summary_denies_nothing_of_footage_that_is_not_analysed(question, looked, skipped):
+    class Behind(House):
+        async def digest(self, day, zone, cameras):
+            return None
+
+        async def alerts(self, wanted):
+            return []
+
+        async def analysis(self, cameras, from_us):
+            found = await super().analysis(cameras, from_us)
+            counts = {"looked": looked, "skipped": skipped} if from_us < NOW else {"looked": 0}
+            return [replace(each, windows=replace(each.windows, **counts)) for each in found]
+
+    reply = ask(question, Behind())
+    assert "not analysed" in reply.headline
+    assert "was seen" not in reply.answer
+
+
 def test_hour_without_footage_is_not_the_quietest():
     data = House(at("a", 5))
     data.gaps = (gap(0, 5),)

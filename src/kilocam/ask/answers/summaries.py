@@ -78,6 +78,8 @@ async def summarise(finder: EventFinder, plan: QuestionPlan) -> Reply:
     totals = describe_counts(found, counts)
     if found.has_all and not ranked:
         totals, _ = format_answer(replace(found, has_said_missing=True))
+        if found.unknown_text:  # parked things and signs are still told
+            totals = join_parts(found.unknown_text, totals if found.events else "")
     doubts = await add_unknown_things(finder, found, finder.make_reply(found, totals, ()))
     headline = describe_lead(found, ranked) if lead or plan.unusual else ""
     has_speech = not (plan.labels or plan.unusual or is_excluded(plan, SPEECH))

@@ -249,7 +249,7 @@ class RegionalReview:
         return Notes(
             unusual=await self._unusual(caller, selection, digests),
             missing=find_blind_times(digests, await self._review.faults(selection), gaps, cameras),
-            is_analysed=any(each.looked or each.skipped for each in accounts),
+            is_analysed=any(each.is_analysed for each in accounts),
             important=await self._important(caller, selection, digests, zone),
         )
 

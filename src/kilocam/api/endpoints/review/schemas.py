@@ -121,7 +121,13 @@ class IncidentCardOut(SpanOut):
     cameras: Annotated[list[str], Field(description="In order of time.")]
     classes: list[ClassTallyOut]
     zones: list[str]
-    pictures: Annotated[list[EventOut], Field(description="The best event of each camera.")]
+    pictures: Annotated[
+        list[EventOut],
+        Field(
+            description="The best event of each camera. A thing that was parked before or "
+            "afterwards has the start and end of its move."
+        ),
+    ]
     seen: bool
     seen_by: Annotated[str, Field(description="A name; empty for tokens and removed users.")]
     unusual: Annotated[str, Field(description="Why it is unusual; only in `get_review_notes`.")]
@@ -214,4 +220,4 @@ class ReviewNotes(RegionalAnswer):
     quieter: list[QuietTimeOut]
     missing: Annotated[list[BlindTimeOut], Field(description="The 50 longest.")]
     missing_cameras: Annotated[int, Field(description="Number of all cameras with such times.")]
-    analysed: Annotated[bool, Field(description="False: none of the footage has reached analysis.")]
+    analysed: Annotated[bool, Field(description="False: none of the footage was analysed.")]

@@ -39,6 +39,9 @@ _SQL = load_event_queries("kilocam.events.reports.digest")
 
 MAX_ANOMALIES = 10
 DAYS_BEFORE = 7
+MIN_MISSED_SHARE = 0.1
+"""With fewer missed windows, an object is still found in the next one."""
+_WINDOWS_AN_HOUR = 1800
 _PARTS = len(PartOfDay)
 _TODAY = DAYS_BEFORE * _PARTS
 """Index of the day's first part among the parts of all days."""
@@ -84,6 +87,11 @@ class CameraDay:
         return sum(many for reason, many in self.skipped.items() if reason not in needless)
 
     @property
+    def is_analysed(self) -> bool:
+        """Whether any window was analysed, or left to the camera's own detector."""
+        return bool(self.looked or self.skipped.get(SkipReason.CAMERA))
+
+    @property
     def gap_us(self) -> int:
         """Total time without footage, in whole hours."""
         return sum(gap.end_us - gap.start_us for gap in self.gaps)
@@ -94,9 +102,15 @@ class CameraDay:
         return self.missed_windows > self.looked
 
     @property
+    def missed_share(self) -> float:
+        """Of the windows that needed analysis."""
+        return self.missed_windows / max(1, self.missed_windows + self.looked)
+
+    @property
     def is_missing(self) -> bool:
         """Whether an hour without footage, or too little analysis, has to be reported."""
-        return bool(self.gaps) or self.is_mostly_missed
+        is_long = self.missed_windows >= _WINDOWS_AN_HOUR
+        return bool(self.gaps) or is_long or self.missed_share >= MIN_MISSED_SHARE
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -124,6 +138,11 @@ class Digest:
     """They did not answer, so their cameras are not in it."""
     top: tuple[EventWithPath, ...] = ()
     """The incidents that matter most, each by one event. Judge them again after redaction."""
+
+    @property
+    def is_analysed(self) -> bool:
+        """Whether any of its footage was analysed, or needed no analysis."""
+        return any(each.is_analysed for each in self.accounts)
 
 
 class DigestService:

@@ -110,6 +110,10 @@ def _gist(digest: Digest, important: Sequence[EmailSection]) -> str:
     if digest.silent_regions:
         unusual = f"{many} unusual, " if many else ""
         return f"at least {unusual}{events}; {', '.join(digest.silent_regions)} did not answer"
+    if not (digest.is_analysed or digest.classes):
+        return "no footage was analysed"
+    if not many and any(each.is_missing for each in digest.accounts):
+        return f"{events}, but footage or analysis is missing"
     known = many or digest.compared >= MIN_DAYS
     return f"{many or 'nothing'} unusual, {events}" if known else events
 
@@ -122,7 +126,9 @@ def _sections(digest: Digest, zone: tzinfo, names: Mapping[str, str]) -> list[Em
     return [
         ("Unusual", _unusual(digest, zone, names)),
         (
-            ("At least " if silent else "") + _counted(events, "event"),
+            ("At least " if silent else "") + _counted(events, "event")
+            if events or digest.is_analysed or silent
+            else "Events are not known",
             [
                 ", ".join(f"{name} {count}" for name, count in counts[:_MOST]) + _more(counts)
                 for counts in (digest.classes, cameras)
@@ -147,7 +153,10 @@ def _unusual(digest: Digest, zone: tzinfo, names: Mapping[str, str]) -> list[_Li
         return ["Not known for all regions"]
     if digest.compared < MIN_DAYS:
         return [f"Not known yet: this needs {MIN_DAYS} earlier days to compare with"]
-    return ["Nothing"]
+    if not digest.is_analysed:
+        return ["Not known: no footage was analysed"]
+    is_partial = any(each.is_missing for each in digest.accounts)
+    return ["Nothing in the footage that was analysed" if is_partial else "Nothing"]
 
 
 def _shown(shown: DigestAnomaly, zone: tzinfo, names: Mapping[str, str]) -> _Line:
@@ -166,9 +175,13 @@ def _missing(account: CameraDay, digest: Digest, zone: tzinfo, names: Mapping[st
     ]
     if account.gap_us >= digest.to_us - digest.from_us:
         times = ["all day"]
-    parts = [f"nothing was recorded {', '.join(times)}"] if times else []
+    parts = [f"not recorded or not analysed {', '.join(times)}"] if times else []
     if account.is_mostly_missed:
         parts.append("most footage that should have been analysed was not")
+    elif account.missed_windows:
+        parts.append(
+            f"{max(1, round(100 * account.missed_share))} % of its activity was not analysed"
+        )
     return f"{names.get(account.camera) or account.camera}: {'; '.join(parts)}"
 
 

@@ -10,13 +10,11 @@ from kilocam.core import Span, group_values, merge_spans, now_us
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import Micro
 from kilocam.events.errors import DayNotStored, InvalidEventRequest
-from kilocam.events.reports.digest.daily_digest import Digest
+from kilocam.events.reports.digest.daily_digest import MIN_MISSED_SHARE, Digest
 from kilocam.events.reports.digest.digest_cache import DigestCache
 from kilocam.events.reports.review.types import CameraRange
 from kilocam.fleet.access import Caller
 
-_MIN_SKIPPED = 0.1
-"""With fewer missed windows, an object is still found in the next one."""
 _FAULT_MARGIN_US = 60_000_000
 """A fault and its gap do not begin and end at the same moment."""
 _MIN_COSTLY_EVENTS = 20_000
@@ -88,7 +86,7 @@ def _join_gaps(
     for time, share in short_gaps:
         if share == 1:
             spans[time.camera].append(Span(start_us=time.from_us, end_us=time.to_us))
-        elif share >= _MIN_SKIPPED:
+        elif share >= MIN_MISSED_SHARE:
             yield BlindTime(*time, "few_windows", share)
     for camera, gaps in spans.items():
         for gap in merge_spans(gaps):
@@ -98,7 +96,6 @@ def _join_gaps(
 def _skipped(digests: Sequence[Digest]) -> Iterator[BlindTime]:
     for digest in digests:
         for each in digest.accounts:
-            share = each.missed_windows / max(1, each.missed_windows + each.looked)
-            if share >= _MIN_SKIPPED:
+            if (share := each.missed_share) >= MIN_MISSED_SHARE:
                 until_us = min(digest.to_us, now_us())
                 yield BlindTime(each.camera, digest.from_us, until_us, "skipped", share)

@@ -194,6 +194,27 @@ from (
   select * from rated where missing_s * 2e6 > $7 or place = 1 order by missing_s desc limit $8
 ) chosen;
 
+-- name: times_without_windows
+-- What neither a digest nor `short_hours` reports, with the same parameters: a camera's first hour and
+-- the present one, if they have no window, and imported footage of the cameras $8 that has none.
+select camera, since as start_us, until as end_us
+from (
+  select distinct camera, greatest(hour, added, $2::timestamptz) as since,
+    least(hour + interval '1 hour', $3::timestamptz, $6::timestamptz) as until
+  from unnest($4::text[], $5::timestamptz[]) each (camera, added),
+    unnest(array[date_trunc('hour', added, 'UTC'), date_trunc('hour', $6::timestamptz, 'UTC')]) hour
+  union all
+  select camera, greatest(hour, start, $2), least(hour + interval '1 hour', ends, $3)
+  from imported_range, generate_series(date_trunc('hour', start, 'UTC'), ends, '1 hour') hour
+  where tenant = $1 and camera = any($8::text[]) and start < $3 and ends > $2
+) times
+where until - since > case when camera = any($4) then $7::bigint else 3e6 end * interval '1 microsecond'
+  and not exists (
+    select from window_count c
+    where c.tenant = $1 and c.camera = times.camera and windows > 0
+      and hour >= date_trunc('hour', since, 'UTC') and hour < until
+      and hour >= date_trunc('hour', $2::timestamptz, 'UTC') and hour < $3);
+
 -- name: faults
 -- The longest faults and erased times of some cameras within a time. Faults that still last end now.
 select camera, class as label, greatest(start, $2) as start_us, until as end_us

@@ -196,26 +196,23 @@ class ReviewService:
     async def short_gaps(
         self, selection: Selection, added_us: Mapping[str, int]
     ) -> list[tuple[CameraRange, float]]:
-        """The longest gaps within hours that have windows, since each camera was added.
+        """The gaps that are no whole hours, since each camera was added, and in imports.
 
         Each has its missing share: 1, or that of a site's hour, of which only counts are here.
         """
         cameras = sorted(selection.cameras & added_us.keys())
         span = selection.tenant, selection.from_us, selection.to_us
-        limits = now_us() - _PENDING_US, _MIN_GAP_US, _MAX_SHORT_HOURS
-        rows = await fetch_planned_rows(
-            self._database,
-            SQL["short_hours"],
-            *span,
-            cameras,
-            [added_us[each] for each in cameras],
-            *limits,
-        )
+        asked = *span, cameras, [added_us[e] for e in cameras], now_us() - _PENDING_US, _MIN_GAP_US
+        async with custom_plan_transaction(self._database, selection.tenant) as transaction:
+            rows = await transaction.fetch(SQL["short_hours"], *asked, _MAX_SHORT_HOURS)
+            empty = await transaction.fetch(
+                SQL["times_without_windows"], *asked, list(selection.cameras)
+            )
         return [
             (CameraRange(row["camera"], after_us, before_us), share)
             for row in rows
             for after_us, before_us, share in row["holes"]
-        ]
+        ] + [(CameraRange(*row.values()), 1) for row in empty]
 
     async def mark(
         self,

@@ -91,8 +91,8 @@ function NoSummary({ day, trouble }: { day: string; trouble: string }) {
 
 function Unusual({ shown }: { shown: DigestOut }) {
   const { unusual, unusual_more: more, compared } = shown;
-  const none =
-    compared < 3 ? t("Not known yet: this needs three earlier days to compare with.") : t("Nothing.");
+  const nothing = shown.coverage.missing_cameras ? t("Not known for all footage: see what is missing below.") : t("Nothing.");
+  const none = compared < 3 ? t("Not known yet: this needs three earlier days to compare with.") : nothing;
   return (
     <>
       <h2>{t("Unusual")}</h2>
@@ -135,7 +135,8 @@ function gone({ dark, looked, missed }: MissingOut): string {
       : t("all day"),
   );
   return [
-    ...(spans.length ? [t("nothing was recorded {0}", spans.join(", "))] : []),
+    ...(spans.length ? [t("not recorded or not analysed {0}", spans.join(", "))] : []),
     ...(missed > looked ? [t("most footage that should have been analysed was not")] : []),
+    ...(missed && missed <= looked ? [t("{0} % of its activity not analysed", Math.ceil((100 * missed) / (missed + looked)))] : []),
   ].join("; ");
 }

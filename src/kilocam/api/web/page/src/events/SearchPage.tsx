@@ -154,6 +154,7 @@ function NothingFound() {
   const silent = useSilentRegions().join(", ");
   return (
     <EmptyState icon={SearchX} title={silent ? t("What happened in {0} is unknown", silent) : t("Nothing was found.")}>
+      <p>{t("Only analysed footage has events.")}</p>
       <a class="button" href="#/review">
         {t("Look through all incidents")}
       </a>

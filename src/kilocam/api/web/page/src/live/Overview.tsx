@@ -4,7 +4,7 @@ import { ChevronRight } from "lucide-preact";
 import { Incidents } from "../review/Incidents";
 import { ModeSwitch } from "../alerts/ModeSwitch";
 import { NO_FILTERS } from "../review/filters";
-import { Notes } from "../review/Notes";
+import { Notes, describeEmpty } from "../review/Notes";
 import { SessionOut } from "../operations";
 import { Trouble } from "../ui/Form";
 import { api } from "../api";
@@ -79,7 +79,7 @@ function SinceLastLook() {
       {!!cards?.length && <Incidents key={listing!.scope.as_of} cards={cards.slice(0, MAX_SHOWN)} scope={listing!.scope} mark={mark} />}
       {cards?.length === 0 && (
         <>
-          <p class="dim">{listing!.silent.length ? t("What happened in {0} is unknown", listing!.silent.join(", ")) : t("No unseen incidents")}</p>
+          <p class="dim">{listing!.silent.length ? t("What happened in {0} is unknown", listing!.silent.join(", ")) : describeEmpty(listing!.notes, false)}</p>
           <Notes listing={listing!} />
         </>
       )}

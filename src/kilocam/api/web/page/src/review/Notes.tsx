@@ -15,6 +15,15 @@ const CAUSES: Record<string, string> = {
   no_windows: t("Not recorded or not analysed"),
 };
 
+/** Whether incidents may be missing, because footage or its analysis is. */
+export const hasGaps = (notes: Listing["notes"]): boolean => typeof notes === "object" && (!notes.analysed || !!notes.missing.length);
+
+/** The title of a list without incidents. It denies nothing of footage that was not analysed. */
+export function describeEmpty(notes: Listing["notes"], withSeen: boolean): string {
+  if (!hasGaps(notes)) return withSeen ? t("No incidents were found") : t("No unseen incidents");
+  return withSeen ? t("No incidents were found, but not everything was analysed") : t("No unseen incidents, but not everything was analysed");
+}
+
 export function Notes({ listing: { notes, items } }: { listing: Listing }) {
   const nameOf = useCameraName();
   if (!notes) return <p class="review-note dim">{t("Looking for unusual incidents and gaps…")}</p>;

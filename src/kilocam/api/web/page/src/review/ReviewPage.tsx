@@ -9,7 +9,7 @@ import { IconButton } from "../ui/IconButton";
 import { IncidentCardOut, IncidentCount } from "../operations";
 import { Incidents } from "./Incidents";
 import { Listing, cardsOf, isImportant, useIncidents } from "./useIncidents";
-import { Notes } from "./Notes";
+import { Notes, describeEmpty, hasGaps } from "./Notes";
 import { announce, attempt } from "../ui/Dialog";
 import { api } from "../api";
 import { formatCount } from "./UnseenBadge";
@@ -100,7 +100,7 @@ export function ReviewPage({ query }: { query: URLSearchParams }) {
         </button>
       )}
       {isCurrent && !cards.length && !counts?.fresh.count && (
-        <Empty {...{ filters, change, reload }} silent={listing.silent} />
+        <Empty {...{ filters, change, reload }} silent={listing.silent} notes={listing.notes} />
       )}
     </div>
   );
@@ -175,7 +175,7 @@ type Emptied = {
   reload: () => Promise<void>;
 };
 
-function Empty({ filters, silent, change, reload }: Emptied) {
+function Empty({ filters, silent, notes, change, reload }: Emptied & Pick<Listing, "notes">) {
   const { show, day } = filters;
   if (silent.length)
     return (
@@ -185,8 +185,8 @@ function Empty({ filters, silent, change, reload }: Emptied) {
     );
   return (
     <EmptyState
-      icon={show ? GalleryVerticalEnd : CheckCheck}
-      title={show ? t("No incidents were found") : t("No unseen incidents")}
+      icon={show || hasGaps(notes) ? GalleryVerticalEnd : CheckCheck}
+      title={describeEmpty(notes, !!show)}
     >
       {!show && <button onClick={() => change({ show: "all" })}>{t("Show seen incidents")}</button>}
       {(isNarrowed(filters) || day) && (
