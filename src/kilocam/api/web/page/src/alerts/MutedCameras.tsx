@@ -1,4 +1,5 @@
 // The cameras whose events notify nobody. Home Assistant can switch them, too.
+import { useState } from "preact/hooks";
 import { BellOff } from "lucide-preact";
 import { api, iso } from "../api";
 import { announce, openDialog } from "../ui/Dialog";
@@ -18,6 +19,22 @@ const HOURS: Option[] = [
   ["168", t("For a week")],
   ["", t("Until somebody ends it")],
 ];
+const UNCHANGED = "unchanged";
+
+/** The chosen cameras, and a length for those that are added and for those that are muted already. */
+function MuteChoices({ options, muted }: { options: readonly Option[]; muted: string[] }) {
+  const [chosen, setChosen] = useState(muted);
+  const staying = chosen.filter((id) => muted.includes(id)).length;
+  return (
+    <>
+      <Choices name="cameras" label={t("Cameras")} options={options} initial={muted} onValue={setChosen} />
+      {(!muted.length || chosen.length > staying) && <Field key="added" name="hours" label={t("Mute the added cameras")} options={HOURS} />}
+      {!!staying && (
+        <Field key="staying" name="new-hours" label={t("Cameras that are muted already")} options={[[UNCHANGED, t("Keep their time")], ...HOURS]} />
+      )}
+    </>
+  );
+}
 
 export function MutedCameras() {
   const { session, cameras } = useShared();
@@ -28,8 +45,10 @@ export function MutedCameras() {
     end ? t("{0} until {1}", nameOf(id), formatWhen(Date.parse(end))) : nameOf(id);
   const save = async ({ all, text }: Values) => {
     const chosen = all("cameras");
-    const until = text("hours") ? iso(Date.now() + Number(text("hours")) * 3_600_000) : null;
-    for (const id of chosen) if (!muted.includes(id)) await api("mute_camera", { id, until });
+    for (const id of chosen) {
+      const hours = text(muted.includes(id) ? "new-hours" : "hours");
+      if (hours !== UNCHANGED) await api("mute_camera", { id, until: hours ? iso(Date.now() + Number(hours) * 3_600_000) : null });
+    }
     for (const id of muted) if (!chosen.includes(id)) await api("unmute_camera", { id });
     reload();
     announce(t("Change saved"));
@@ -39,8 +58,7 @@ export function MutedCameras() {
       t("Mute cameras"),
       <Form submit={t("Save")} onSubmit={save}>
         <p>{t("Nobody gets messages about what a muted camera sees. It still records, and its faults are reported.")}</p>
-        <Choices name="cameras" label={t("Cameras")} options={cameraOptions(cameras)} initial={muted} />
-        <Field name="hours" label={t("Mute the added cameras")} options={HOURS} />
+        <MuteChoices options={cameraOptions(cameras)} muted={muted} />
       </Form>,
     );
   return (
