@@ -113,6 +113,11 @@ def install_error_handlers(app: FastAPI, translator: ProblemTranslator) -> None:
             headers["Allow"] = _allowed(request)
         if error.status_code == 400 and isinstance(error.__cause__, UnicodeDecodeError):
             detail = "the body is not UTF-8: JSON is always sent as UTF-8"
+        elif error.status_code == 400 and isinstance(error.__cause__, RecursionError | ValueError):
+            is_deep = isinstance(error.__cause__, RecursionError)
+            message = "it is nested too deeply" if is_deep else "a number in it is too long"
+            errors = [{"field": "", "message": message}]
+            return problem_response(Problem(422, "invalid", f"body: {message}", errors=errors))
         kind = _KINDS.get(error.status_code, "refused")
         return problem_response(Problem(error.status_code, kind, detail, headers=headers))
 

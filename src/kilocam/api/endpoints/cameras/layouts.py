@@ -1,6 +1,9 @@
 """Saved layouts: a choice of cameras in an order, or placed on a site plan."""
 
+import asyncio
 import base64
+import io
+import struct
 from typing import Annotated
 
 from pydantic import Field
@@ -11,6 +14,10 @@ from kilocam.fleet import DisplayName, Document, DocumentStore, InvalidField, Ro
 from kilocam.fleet.access import BinaryAnswer, Caller, Reach
 
 _SIGNATURES = {"image/png": b"\x89PNG\r\n\x1a\n", "image/jpeg": b"\xff\xd8\xff"}
+_PNG_SIZE = struct.Struct(">16xII")
+"""The first chunk begins with width and height (PNG section 11.2.1)."""
+_MAX_PLAN_PIXELS = 25_000_000
+"""Each browser that shows the plan decodes it, also that of a wall screen."""
 _Fraction = Annotated[float, Field(ge=0, le=1)]
 
 
@@ -129,7 +136,7 @@ class LayoutEndpoints(EndpointSet):
 
     @endpoint(
         name="put_plan",
-        summary="Set the site plan of a layout (PNG or JPEG, up to 2 MiB).",
+        summary="Set the site plan of a layout (PNG or JPEG, up to 2 MiB and 25 million pixels).",
         method="PUT",
         path="/v1/layouts/{id}/plan",
         needs=Role.OPERATOR,
@@ -144,6 +151,7 @@ class LayoutEndpoints(EndpointSet):
         kind = next((kind for kind, start in _SIGNATURES.items() if data.startswith(start)), None)
         if kind is None:
             raise InvalidField("file", "the plan is neither PNG nor JPEG: save it as one of them")
+        await asyncio.to_thread(_check_size, data, kind)
         plan = _Plan(id=given.id, media_type=kind, base64=base64.b64encode(data).decode())
         await self._documents.put(caller.tenant, plan)
         await self._documents.change(
@@ -170,6 +178,22 @@ class LayoutEndpoints(EndpointSet):
             body=base64.b64decode(plan.base64),
             headers={"Cache-Control": "private, no-store", "X-Content-Type-Options": "nosniff"},
         )
+
+
+def _check_size(data: bytes, media_type: str) -> None:
+    """Read only the header. `Image.open` would warn of a large picture, or refuse it."""
+    from PIL.JpegImagePlugin import JpegImageFile  # few servers ever need it
+
+    try:
+        if media_type == "image/png":
+            width, height = _PNG_SIZE.unpack_from(data)
+        else:
+            width, height = JpegImageFile(io.BytesIO(data)).size
+    except struct.error, SyntaxError, OSError, ValueError:
+        raise InvalidField("file", "the plan is damaged: save it again as PNG or JPEG") from None
+    if width * height > _MAX_PLAN_PIXELS:
+        millions = _MAX_PLAN_PIXELS // 1_000_000
+        raise InvalidField("file", f"the plan has over {millions} million pixels: make it smaller")
 
 
 def _check_changeable(caller: Caller, layout: _Layout) -> None:
