@@ -1,7 +1,7 @@
 """Types of the fleet. Times are microseconds since 1970 UTC."""
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import Enum, StrEnum
 from typing import Any
 
@@ -206,6 +206,10 @@ class Principal:
     def sees(self, camera: str) -> bool:
         """Whether it may see a camera of its tenant."""
         return self.cameras is None or camera in self.cameras
+
+    def as_member_of(self, tenant: str) -> Principal:
+        """For code that reads in a user's own tenant: that of the installation has no cameras."""
+        return replace(self, tenant=self.tenant_for(tenant))
 
     def tenant_for(self, requested: str | None) -> str:
         """The tenant to act in: `requested`, or the principal's own.

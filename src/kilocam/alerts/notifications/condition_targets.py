@@ -159,7 +159,7 @@ class ConditionTargets:
         """Refuse new boxes, states and names that are unknown, and faces without permission."""
         if not given.implied_classes:
             return
-        recognised = await self._recognised(targets, caller.principal)
+        recognised = await self._recognised(targets, caller.principal.as_member_of(caller.tenant))
         known = recognised.names
         is_shown = known.people.cameras if given.faces else may_see_names(given, known)
         if not is_shown and (given.faces, given.names) != (before.faces, before.names):
@@ -179,7 +179,9 @@ class ConditionTargets:
             return ""
         targets = await self.load(caller, [given])
         await self.check_recognised(caller, given, targets)
-        return await self.warning(given, targets, user or caller.principal)
+        return await self.warning(
+            given, targets, user or caller.principal.as_member_of(caller.tenant)
+        )
 
     async def _recognised(self, targets: RuleTargets, user: Principal) -> RecognisedTargets:
         return RecognisedTargets(

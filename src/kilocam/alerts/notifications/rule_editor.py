@@ -155,7 +155,7 @@ class RuleEditor:
             raise InvalidField("rule.trigger", "not all faults are stored: choose event or search")
         targets = await self.targets.load(caller, [rule])
         await self._check(caller, rule, targets, Condition(description=rule.description))
-        user = caller.principal
+        user = caller.principal.as_member_of(caller.tenant)
         zones = [each for each in targets.zones_of(rule, user) if each.name in rule.zones]
         cameras = {each.camera for each in zones} if rule.zones else targets.cameras_of(rule, user)
         if not cameras:

@@ -91,7 +91,7 @@ class RulePreviews:
         trial = RuleTrial(
             self._service,
             searches.of_central if caller.is_forwarded else searches,
-            caller.principal,
+            caller.principal.as_member_of(caller.tenant),
             find_timezone(given.timezone),
             caller.narrow(given.cameras),
             given.drawn_us,
