@@ -1,5 +1,6 @@
 """Reads small files, and replaces them so that a crash leaves the old content or the new one."""
 
+import errno
 import fcntl
 import os
 import threading
@@ -8,6 +9,10 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 _BLOCK = 4096
+_NO_DIRECTORY_SYNC = frozenset(
+    (errno.EINVAL, errno.EOPNOTSUPP, errno.ENOSYS, errno.ENOTTY, errno.EBADF)
+)
+"""The answers of file systems that have no such call, such as some SMB and FUSE mounts."""
 
 
 def write_atomic(
@@ -57,10 +62,13 @@ def write_atomic(
 
 
 def sync_directory(directory: Path) -> None:
-    """Make new and changed names in a directory survive a power cut."""
+    """Make new and changed names in a directory survive a power cut, if its file system can."""
     descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
         os.fsync(descriptor)
+    except OSError as error:
+        if error.errno not in _NO_DIRECTORY_SYNC:
+            raise
     finally:
         os.close(descriptor)
 

@@ -72,6 +72,10 @@ class Bucket(ABC):
     def delete(self, keys: Sequence[str]) -> None:
         """Delete objects; those that do not exist are no error."""
 
+    def free_bytes(self) -> int | None:
+        """The room for further objects; None if the store does not tell."""
+        return None
+
     @abstractmethod
     def folders(self, prefix: str) -> set[str]:
         """The names of the folders in a folder; some stores also name empty ones."""

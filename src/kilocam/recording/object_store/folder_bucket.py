@@ -8,12 +8,13 @@ import fcntl
 import os
 import re
 import secrets
+import shutil
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import wait
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import override
+from typing import BinaryIO, override
 
 from blake3 import blake3
 
@@ -35,7 +36,8 @@ _CAUSES = {
     (errno.EACCES, errno.EPERM): "access is denied; let Kilocam's user read and write there",
     (errno.EROFS,): "the folder is read-only; let Kilocam write to its share",
 }
-_ABANDONED_S = 600  # an upload that has not grown for so long is of a process that was killed
+_ABANDONED_S = 900  # longer than any deadline, so such an upload is of a process that was killed
+_MAX_KEY_BYTES = 1024
 _BATCH = 200  # files in one call, so that a large folder misses no deadline
 _overdue: dict[object, Path] = {}  # calls of this process that still run after their deadline
 
@@ -99,6 +101,11 @@ class FolderBucket(Bucket):
     @override
     def delete(self, keys: Sequence[str]) -> None:
         self._call_each(_delete, keys)
+
+    @override
+    def free_bytes(self) -> int | None:
+        usage = self._call(shutil.disk_usage)
+        return usage.free if usage.total else None  # some FUSE mounts tell no size
 
     @override
     def folders(self, prefix: str) -> set[str]:
@@ -189,24 +196,43 @@ def _file(root: Path, key: str) -> Path:
 
 
 def _write(root: Path, key: str, data: bytes | memoryview) -> None:
-    """Unfinished uploads lie at the top, where each write finds the abandoned ones cheaply."""
-    file, upload = _file(root, key), root / f"upload-{secrets.token_hex(8)}.new"
+    """An unfinished upload lies in its final folder: a pool of disks renames only within one.
+
+    A note of the same name lies at the top, where each write finds abandoned uploads cheaply.
+    """
+    file, name = _file(root, key), f"upload-{secrets.token_hex(8)}.new"
+    note, upload = root / name, file.with_name(name)
     try:
-        with os.fdopen(os.open(upload, os.O_WRONLY | os.O_CREAT, 0o660), "wb") as opened:
-            for other in root.glob("upload-*.new"):
-                with suppress(OSError):  # both times are by the clock of the share
-                    if other.stat().st_mtime < upload.stat().st_mtime - _ABANDONED_S:
-                        other.unlink()
+        with _create(note) as opened:
+            _remove_abandoned(root, note.stat().st_mtime)
+            opened.write(key.encode())
+        new_folders = [each for each in file.parents if not each.exists()]
+        file.parent.mkdir(parents=True, exist_ok=True)
+        with _create(upload) as opened:
             opened.write(data)
             opened.flush()
             os.fsync(opened)
-        new_folders = [each for each in file.parents if not each.exists()]
-        file.parent.mkdir(parents=True, exist_ok=True)
         upload.replace(file)
     finally:
         upload.unlink(missing_ok=True)
+        note.unlink(missing_ok=True)
     for each in (file, *new_folders):
         sync_directory(each.parent)
+
+
+def _create(file: Path) -> BinaryIO:
+    return os.fdopen(os.open(file, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o660), "wb")
+
+
+def _remove_abandoned(root: Path, now_s: float) -> None:
+    """Delete the uploads of killed processes; `now_s` is by the clock of the share."""
+    for note in root.glob("upload-*.new"):
+        with suppress(OSError):
+            if note.stat().st_mtime < now_s - _ABANDONED_S:
+                with note.open("rb") as opened, suppress(OSError, ValueError):
+                    key = opened.read(_MAX_KEY_BYTES).decode()
+                    (_file(root, str(Path(key).parent)) / note.name).unlink()
+                note.unlink()
 
 
 def _describe(root: Path, key: str) -> ObjectInfo:

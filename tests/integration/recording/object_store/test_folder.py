@@ -1,5 +1,6 @@
 """A folder as the store. `tests/chaos/test_store_folder.py` has real mounts."""
 
+import errno
 import os
 import shutil
 import threading
@@ -186,3 +187,32 @@ def test_doctor_leaves_no_trace(storage, nas, tmp_path) -> None:
     (state := tmp_path / "data/state").mkdir(parents=True)
     assert examine_store(storage, state).ok
     assert not [*nas.iterdir(), *state.iterdir()]
+
+
+def test_upload_of_a_killed_process_is_removed_from_its_folder(machine, nas) -> None:
+    machine.copy()
+    (folder := nas / "footage/gone").mkdir(parents=True)
+    (folder / "upload-1.new").write_bytes(b"half of a file")
+    (nas / "upload-1.new").write_text("footage/gone/file.kcw")
+    (nas / "upload-2.new").write_bytes(b"\xff\0 of an earlier release")
+    for note in nas.glob("*.new"):
+        os.utime(note, (0, 0))
+    machine.service.bucket.put("kept/a", b"clip")
+    assert not list(nas.rglob("*.new"))
+
+
+def test_pool_of_disks_that_renames_only_within_a_folder_gets_copies(
+    machine, storage, nas, monkeypatch
+) -> None:
+    replace = Path.replace
+
+    def replace_like_mergerfs(old: Path, new: Path) -> Path:
+        if old.resolve().is_relative_to(nas) and old.parent != new.parent:
+            raise OSError(errno.EXDEV, os.strerror(errno.EXDEV))
+        return replace(old, new)
+
+    monkeypatch.setattr(Path, "replace", replace_like_mergerfs)
+    machine.record()
+    machine.copy()
+    assert objects(storage)
+    assert not list(nas.rglob("*.new"))
