@@ -19,6 +19,8 @@ from kilocam.core import ConfigError
 from kilocam.core.settings.forms import form_keys
 from kilocam.core.types.store_url import parse_store_url
 from kilocam.recording.log import DiskIdentities, prepare_paths
+from kilocam.recording.log.file_names import unusable_path_error
+from kilocam.recording.log.folder_trial import try_folder
 from kilocam.run.installation.installation import Installation
 from kilocam.run.supervisor.exec_wrapper import die_with_parent
 
@@ -75,7 +77,12 @@ def _prepare_folders(installation: Installation) -> None:
         seen.append(path.resolve())
     for path in installation.footage:
         if not marks.was_used(path):
-            prepare_paths([path], marks=marks)
+            prepare_paths([path])
+            try:
+                try_folder(path)
+            except OSError as error:
+                raise unusable_path_error(path, error) from None
+            prepare_paths([path], marks=marks)  # only a folder that works counts as used
 
 
 def main() -> None:

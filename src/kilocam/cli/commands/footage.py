@@ -27,12 +27,14 @@ from kilocam.core.settings import load_settings
 from kilocam.recording.log import (
     Archive,
     Damage,
+    DiskIdentities,
     FileOk,
     RecordLine,
     list_records,
     log_files,
     verify_files,
 )
+from kilocam.recording.log.missing_footage import find_missing, recorded_time
 from kilocam.recording.playback import (
     ExportResult,
     FootageCache,
@@ -218,7 +220,8 @@ def verify(
 ) -> None:
     """Check the hashes of the footage on this machine and in the object store, or of FILES.
 
-    If a record is damaged or was changed, the command names the range and ends with status 1.
+    If a record is damaged or was changed, or a file is missing, the command names the range and
+    ends with status 1.
     """
     key = camera_key(camera) if camera else None
     from_us, to_us = (parse_time(text) if text else None for text in (start, end))
@@ -242,11 +245,33 @@ def verify(
         else:
             damaged += 1
             click.echo(_damage(result))
-    if (key or start or end) and not wanted:
+    missing = [] if files else list(_lost_files(installation(data, config), from_us, to_us))
+    damaged += len(missing)
+    for line in missing:
+        click.echo(line)
+    if (key or start or end) and not (wanted or missing):
         _check_verified(chosen, key, damaged=bool(damaged))
     click.echo(f"{len(checked)} files, {damaged} faults; {records} records in files without faults")
     if damaged:
         context.exit(1)
+
+
+def _lost_files(found: Installation, from_us: int | None, to_us: int | None) -> Iterator[str]:
+    """Lines for footage that Kilocam did not delete. Its cameras are not known any more."""
+    for each in find_missing(found.footage, DiskIdentities(found.data.storage_marks)):
+        if each.away or each.vanished_us is not None:
+            if not (each.vanished_us and from_us and from_us >= each.vanished_us):
+                yield each.describe()
+            continue
+        for name in each.files:
+            first_us, last_us = recorded_time(name)
+            ends_earlier = name.sealed and from_us is not None and last_us < from_us
+            if not ends_earlier and (to_us is None or first_us < to_us):
+                end = f"to {format_time(last_us)}" if name.sealed else "on"
+                yield (
+                    f"{each.path / str(name)}: the file is missing, and Kilocam did not delete "
+                    f"it; it had footage from {format_time(first_us)} {end}"
+                )
 
 
 def _check_verified(files: list[Path], key: CameraKey | None, *, damaged: bool) -> None:

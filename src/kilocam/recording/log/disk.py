@@ -8,6 +8,7 @@ from functools import cache
 from pathlib import Path
 
 from kilocam.core.files import sync_directory
+from kilocam.recording.log.inventory import add_entry, remove_entry
 
 _IOV_MAX = 1024
 _ALLOCATED_BYTES = 2 << 20
@@ -22,7 +23,7 @@ def _libc() -> ctypes.CDLL:
 
 
 class Disk:
-    """The local file system."""
+    """The local file system. It keeps the inventory of the log files that it makes and deletes."""
 
     def create(self, file: Path) -> int:
         """Create a file, locked by this process until it is closed (I10)."""
@@ -32,6 +33,7 @@ class Disk:
         except OSError:  # a recovery locked the file first and treats it as abandoned
             os.close(fd)
             raise
+        add_entry(file)
         return fd
 
     def write(self, fd: int, buffers: Sequence[bytes], offset: int) -> int:
@@ -56,6 +58,8 @@ class Disk:
     def rename(self, old: Path, new: Path) -> None:
         """Rename a file durably."""
         old.rename(new)
+        add_entry(new)
+        remove_entry(old)
         self.sync_directory(new.parent)
 
     def sync_directory(self, directory: Path) -> None:
@@ -72,7 +76,9 @@ class Disk:
 
     def unlink(self, file: Path) -> None:
         """Delete a file."""
+        remove_entry(file)
         file.unlink(missing_ok=True)
+        remove_entry(file)  # a check may have entered it in between
 
     def free(self, directory: Path) -> tuple[int, int]:
         """Free bytes for this user, and total bytes."""

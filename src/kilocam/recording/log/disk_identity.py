@@ -3,6 +3,7 @@
 Each storage path has an id in `storage-id`. `DiskIdentities` stores that id and the mount point of
 the path in a file of the installation. If the disk is missing or another one is mounted, footage
 goes to the next path or waits in memory. An empty `storage-id` permits recording.
+A folder that has vanished is made anew, and that file keeps a note of the loss.
 """
 
 import contextlib
@@ -13,7 +14,9 @@ import shlex
 import threading
 from collections.abc import Iterable, Mapping
 from pathlib import Path
+from typing import NotRequired, TypedDict
 
+from kilocam.core import now_us
 from kilocam.core.files import write_atomic
 from kilocam.recording.log.errors import DiskMissing
 
@@ -21,6 +24,19 @@ ID_FILE = "storage-id"
 HIDDEN_FILE = "hidden-footage.txt"
 """Exists on a disk that was mounted over footage, until that footage is moved."""
 _log = logging.getLogger(__name__)
+
+
+class _Loss(TypedDict):
+    """A folder with this id was gone at this time."""
+
+    id: str
+    at_us: int
+
+
+class _KnownPath(TypedDict):
+    id: str
+    mount: str
+    loss: NotRequired[_Loss]
 
 
 class DiskIdentities:
@@ -62,16 +78,48 @@ class DiskIdentities:
         return str(path) in self._known()
 
     def remember(self, path: Path) -> None:
-        """Store the id and mount point of a path that was checked."""
+        """Store the id and mount point of a path that was checked, and a loss of its footage."""
         found = read_id(path)
+        is_permitted = found == ""
         if not found:
             found = secrets.token_hex(16)
             (path / ID_FILE).write_text(f"{found}\n")
-        entry = {"id": found, "mount": str(mount_point(path))}
+        entry = _KnownPath(id=found, mount=str(mount_point(path)))
+        before = self._known().get(str(path))
+        if before is None:
+            self._store(path, entry)
+            return
+        loss = before.get("loss")
+        if before["id"] != found and Path(before["mount"]) in Path(entry["mount"]).parents:
+            _note_hidden_footage(path, Path(before["mount"]))
+        elif not (is_permitted or found in self._ids() or _has_sealed_files(path)):
+            _log.warning("storage path %s was made anew; earlier footage is not in it", path)
+            loss = _Loss(id=(loss or before)["id"], at_us=now_us())
+        if loss and loss["id"] != found:
+            entry["loss"] = loss
+        self._store(path, entry)
+
+    def vanished_us(self, path: Path) -> int | None:
+        """When the folder was found deleted, renamed or emptied; None if it is there, or back.
+
+        It is 0 while the folder has not been made anew. Changes nothing; may hang with the disk.
+        """
+        known, found = self._known().get(str(path)), read_id(path)
+        if known is None:
+            return None
+        if (loss := known.get("loss")) and loss["id"] != found:
+            return loss["at_us"]
+        return 0 if found is None and not _has_sealed_files(path) else None
+
+    def forget_loss(self, path: Path) -> None:
+        """No longer report that the folder has vanished."""
+        if known := self._known().get(str(path)):
+            self._store(path, _KnownPath(id=known["id"], mount=known["mount"]))
+
+    def _store(self, path: Path, entry: _KnownPath) -> None:
         with self._lock:
             known = self._known()
-            before = known.get(str(path))
-            if before == entry:
+            if known.get(str(path)) == entry:
                 return
             try:
                 content = json.dumps({**known, str(path): entry}, indent=1)
@@ -82,30 +130,28 @@ class DiskIdentities:
                     self._file,
                     error,
                 )
-        if before is None or before["id"] == found:
-            return
-        if Path(before["mount"]) in Path(entry["mount"]).parents:
-            _note_hidden_footage(path, Path(before["mount"]))
-        else:
-            _log.warning(
-                "storage path %s: the disk was replaced; earlier footage is not on it", path
-            )
 
     def _is_in_installation(self, path: Path) -> bool:
         """Whether the path is inside the installation's own directory, whose disk is mounted."""
         return path.resolve().is_relative_to(self._file.parent.resolve())
 
     def _ids(self) -> set[str]:
-        return {entry["id"] for entry in self._known().values()}
+        entries = self._known().values()
+        return {e["id"] for e in entries} | {e["loss"]["id"] for e in entries if "loss" in e}
 
-    def _known(self) -> Mapping[str, Mapping[str, str]]:
+    def _known(self) -> Mapping[str, _KnownPath]:
         with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
-            values = json.loads(self._file.read_text())
-            return {
-                str(path): {"id": entry["id"], "mount": entry["mount"]}
-                for path, entry in values.items()
-            }
+            known = {}
+            for path, entry in json.loads(self._file.read_text()).items():
+                known[str(path)] = _KnownPath(id=entry["id"], mount=entry["mount"])
+                if loss := entry.get("loss"):
+                    known[str(path)]["loss"] = _Loss(id=loss["id"], at_us=loss["at_us"])
+            return known
         return {}
+
+
+def _has_sealed_files(path: Path) -> bool:
+    return any(path.glob("*.kcw"))
 
 
 def _note_hidden_footage(path: Path, below: Path) -> None:

@@ -138,7 +138,7 @@ def test_crash_during_an_import_leaves_no_file(site: tuple[Archive, int], tmp_pa
     for name in left:
         (log / name).write_bytes(b"as a death would leave it")
     _send(importer, upload, "two")
-    assert sorted(log.iterdir()) == [*log_files([log]), log / "log-version"]
+    assert sorted(log.iterdir()) == [*log_files([log]), log / "inventory", log / "log-version"]
 
 
 def test_retention_of_imported_footage_begins_at_the_import(

@@ -159,7 +159,7 @@ class FootageImporter:
             self._imported.pop(upload, None)
             raise
         if before := self._imported.pop(upload, None):
-            before.unlink(missing_ok=True)
+            Disk().unlink(before)
         self._imported[upload] = imported
         if len(self._imported) > _REMEMBERED:
             del self._imported[next(iter(self._imported))]

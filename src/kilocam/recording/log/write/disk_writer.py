@@ -14,7 +14,7 @@ from pathlib import Path
 
 from kilocam.core import Clock, ConfigError, GapCause, KilocamError
 from kilocam.recording.log.disk import Disk
-from kilocam.recording.log.disk_identity import DiskIdentities
+from kilocam.recording.log.disk_identity import ID_FILE, DiskIdentities
 from kilocam.recording.log.file_names import DISK_FULL_ERRNOS, FileName, list_names, prepare_path
 from kilocam.recording.log.options import LogOptions
 from kilocam.recording.log.write.active_file import ActiveFile, GroupCommitter
@@ -88,6 +88,7 @@ class DiskWriter:
         self._on_late_recovery = on_late_recovery
         self._disk_identities = marks
         self._directory: OpenDirectory | None = None
+        self._has_id = False
         self._mover: threading.Thread | None = None
         self._checked_s = 0.0
         self._works_since_s = 0.0
@@ -201,9 +202,10 @@ class DiskWriter:
     def _open_directory(self) -> None:
         """Open the directory. If a mount has hidden the previous one, move its files here."""
         before, self._directory = self._directory, OpenDirectory(self.path)
+        self._has_id = not _is_gone(self.path / ID_FILE)
         if before is None:
             return
-        if before.in_place():
+        if not before.is_hidden():
             before.close()
             return
         self._mover = threading.Thread(
@@ -219,8 +221,8 @@ class DiskWriter:
         directory = self._directory
         if directory is not None:
             with contextlib.suppress(OSError):
-                if not directory.in_place():
-                    return  # a mount hides it: its files are moved later
+                if directory.is_hidden():
+                    return  # its files are moved later
             directory.close()
             self._directory = None
 
@@ -228,7 +230,7 @@ class DiskWriter:
         """Check once a second that the path leads to the active files; prepare it after an error.
 
         Raises:
-            PathReplaced: a disk was mounted over the path or unmounted.
+            PathReplaced: a disk was mounted over the path or unmounted, or its files are gone.
             OSError, ConfigError: the path is not ready.
         """
         now = time.monotonic()
@@ -253,7 +255,8 @@ class DiskWriter:
             return False
         self.busy_since = time.monotonic()
         try:
-            return not directory.in_place() and not any(file.path.exists() for file in files)
+            needed = [*(file.path for file in files), *[self.path / ID_FILE] * self._has_id]
+            return any(map(_is_gone, needed)) or not (files or directory.in_place())
         finally:
             self.busy_since = None
 
@@ -424,3 +427,12 @@ class DiskWriter:
             return error.strerror or str(error)
         text = str(error) if isinstance(error, KilocamError) else repr(error)
         return text.removeprefix(f"storage path {self.path}: ")
+
+
+def _is_gone(file: Path) -> bool:
+    """Unlike `Path.exists`, this raises the errors of a disk that fails."""
+    try:
+        file.stat()
+    except FileNotFoundError:
+        return True
+    return False

@@ -24,10 +24,10 @@ _log = logging.getLogger(__name__)
 
 
 class PathReplaced(OSError):
-    """Another file system was mounted over the directory, or it was unmounted."""
+    """The path no longer leads to the files that are being written."""
 
     def __init__(self) -> None:
-        super().__init__("another file system was mounted there")
+        super().__init__("its files were removed, or another file system was mounted there")
 
 
 class OpenDirectory:
@@ -36,6 +36,7 @@ class OpenDirectory:
     def __init__(self, path: Path) -> None:
         self._path = path
         self._fd = os.open(path, os.O_PATH | os.O_DIRECTORY | os.O_CLOEXEC)
+        self._name = self.path.readlink()
 
     @property
     def path(self) -> Path:
@@ -45,6 +46,10 @@ class OpenDirectory:
     def in_place(self) -> bool:
         """Whether the storage path still leads to this directory."""
         return is_at_path(self._fd, self._path)
+
+    def is_hidden(self) -> bool:
+        """Whether a mount hides it. A directory that was renamed or deleted is not hidden."""
+        return not self.in_place() and self.path.readlink() == self._name
 
     def close(self) -> None:
         """Release the directory, so that its disk can be unmounted."""
