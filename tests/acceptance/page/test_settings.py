@@ -42,7 +42,7 @@ def test_forecast_follows_the_fields_and_a_loss_is_asked_about(owner, system):
     assert "size limit deletes" in asked.value.message
     owner.sees("Nothing was changed")
     with Client(system.url, system.token) as api:
-        assert api.get_storage()["max_bytes"] == 500 * 10**9
+        assert api.get_default_retention()["follows_disks"]
     owner.click("Settings", "Time zone")
     owner.sees("The settings file decides this")
 

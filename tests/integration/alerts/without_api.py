@@ -29,6 +29,8 @@ from kilocam.core import SystemClock
 from kilocam.core.database import TenantDatabase
 from kilocam.events import ChangeFeed, EventQueries, RuleHitStore
 from kilocam.events.reports.story.facts import PathStore
+from kilocam.events.retention.data_disk import DataDiskWatch
+from kilocam.events.retention.folder_reports import FolderReport
 from kilocam.events.retention.storage_reports import StorageReport, forget_reports
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.mask_access import MaskAccess
@@ -50,6 +52,7 @@ async def list_problems(installation, database, _stack):
     system = SystemChecks(
         storage=ReportReader(StorageReport, run, None),
         copies=None,
+        folders=ReportReader(FolderReport, run, None),
         database=database,
         configured_outputs=(),
         machines=MachineAdmin(
@@ -66,7 +69,13 @@ async def list_problems(installation, database, _stack):
     statuses, events = CameraStatusReader(run, watch_machines(installation)), EventQueries(database)
     health = HealthService(
         CameraChecks(
-            fleet, statuses, events, system.is_analysis_off, clock, efforts=EffortReports(clock)
+            fleet,
+            statuses,
+            events,
+            system.is_analysis_off,
+            clock,
+            efforts=EffortReports(clock),
+            data_disk=DataDiskWatch(installation.data),
         ),
         system,
         FailureChecks(partial(asyncio.to_thread, read_failures, run), system.machines, clock),

@@ -27,7 +27,8 @@ async def test_a_further_tenant_gets_days_but_no_sizes():
         has_store=False,
     )
     reports = Mock(current=AsyncMock(return_value=[report]))
-    endpoints = RetentionEndpoints(Mock(storage=StorageSettings()), Mock(), reports, None)
+    folders = Mock(current=AsyncMock(return_value=[]))
+    endpoints = RetentionEndpoints(Mock(storage=StorageSettings()), Mock(), reports, None, folders)
     for tenant in ("default", "acme"):
         principal = Principal(tenant=tenant, role=Role.ADMIN, subject="token/a")
         shown = await endpoints.forecast(Caller(tenant=tenant, principal=principal), Nothing())

@@ -19,6 +19,7 @@ from kilocam.core.types.reported_status import (
     offline_reason,
 )
 from kilocam.events import CameraWindowCounts, EventQueries
+from kilocam.events.retention.data_disk import DATA_DISK_FULL, DataDiskWatch
 from kilocam.fleet import Fleet, FleetUnavailable
 from kilocam.fleet.access import Caller
 
@@ -57,6 +58,7 @@ class CameraChecks:
         clock: Clock,
         *,
         efforts: EffortReports,
+        data_disk: DataDiskWatch,
     ) -> None:
         self.unanalysed_at_regions: Callable[[str], Collection[str]] = lambda _: ()
         self._fleet = fleet
@@ -65,7 +67,8 @@ class CameraChecks:
         self._is_analysis_off = is_analysis_off
         self._clock = clock
         self._efforts = efforts
-        self._answers = SharedResults[bool](_MAX_TENANTS, clock)
+        self._data_disk = data_disk
+        self._answers = SharedResults[str](_MAX_TENANTS, clock)
         self._enabled = Cache[str, frozenset[str]](_MAX_TENANTS)
         """The enabled cameras, as the database last gave them."""
 
@@ -106,22 +109,36 @@ class CameraChecks:
             for effort, cause in sorted(groups, key=lambda each: (each[0].rank, each[1]))
         ]
 
-    async def _has_database(self, tenant: str) -> bool:
+    async def _database_failure(self, tenant: str) -> str:
+        """Why the database does not answer; empty if it does."""
         return await self._answers.get(tenant, _FRESH_US, partial(self._read_cameras, tenant))
 
-    async def _read_cameras(self, tenant: str) -> bool:
+    async def _read_cameras(self, tenant: str) -> str:
         try:
             async with asyncio.timeout(_DATABASE_S):
                 self._enabled.put(tenant, frozenset(await self._fleet.enabled_cameras(tenant)))
-        except FleetUnavailable, TimeoutError:
-            return False
-        return True
+        except FleetUnavailable as error:
+            return str(error) or "the database does not answer"
+        except TimeoutError:
+            return f"the database has not answered within {_DATABASE_S:.0f} s"
+        return ""
 
     async def _check_database(self, tenant: str) -> list[HealthFinding]:
-        return [] if await self._has_database(tenant) else [HealthFinding(kind="database_away")]
+        failure, full_disk = await asyncio.gather(
+            self._database_failure(tenant), asyncio.to_thread(self._data_disk.problem)
+        )
+        found = []
+        finding = partial(HealthFinding, detail_audience=Audience.OWNING_ADMINISTRATORS)
+        if full_disk:
+            machine = self._data_disk.machine
+            found.append(finding(kind=DATA_DISK_FULL, subject=machine, detail=full_disk))
+        if failure:
+            detail = ". ".join(filter(None, (failure, full_disk)))
+            found.append(finding(kind="database_away", detail=detail))
+        return found
 
     async def _check_cameras(self, tenant: str) -> list[HealthFinding]:
-        has_database = await self._has_database(tenant)
+        has_database = not await self._database_failure(tenant)
         statuses, now_us = await self._statuses.figures(), self._clock.wall_us()
         cameras, found = self._enabled.get(tenant) or frozenset(), []
         if not has_database:  # the faults of pictures come through it

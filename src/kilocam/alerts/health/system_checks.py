@@ -21,7 +21,9 @@ from kilocam.core.database.shard_health import shard_problem
 from kilocam.core.settings import StreamSettings
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events.kinds.model_states import MachineModels
+from kilocam.events.retention.folder_reports import FolderReport
 from kilocam.events.retention.storage_reports import StorageReport
+from kilocam.events.retention.store_forecast import forecast_store
 from kilocam.events.retention.store_reports import StoreReport
 from kilocam.fleet import DocumentStore
 from kilocam.fleet.machines import MachineError
@@ -49,6 +51,7 @@ class SystemChecks:
 
     storage: ReportReader[StorageReport]
     copies: ReportReader[StoreReport] | None
+    folders: ReportReader[FolderReport]
     database: TenantDatabase
     configured_outputs: Sequence[StreamSettings]
     machines: MachineAdmin
@@ -112,21 +115,41 @@ class SystemChecks:
         ]
 
     async def _check_disks(self, _tenant: str) -> list[HealthFinding]:
-        reports, owners = await self.storage.current(), Audience.OWNING_OPERATORS
+        reports, copies, folders = await asyncio.gather(
+            self.storage.current(), self._read_copies(), self.folders.current()
+        )
+        owners = Audience.OWNING_OPERATORS
+        public = partial(HealthFinding, audience=Audience.VIEWERS, detail_audience=owners)
         found = [] if reports else [HealthFinding(kind=UNCHECKED)]
         for each in reports:
-            finding = partial(HealthFinding, subject=each.machine, detail_audience=owners)
+            finding = partial(public, subject=each.machine)
             if each.warning:
-                found.append(
-                    finding(kind="short_of_space", detail=each.warning, audience=Audience.VIEWERS)
-                )
+                found.append(finding(kind="short_of_space", detail=each.warning))
             if problem := each.thinning_problem:
                 found.append(finding(kind="not_thinned", detail=problem, audience=owners))
+        for folder in folders:
+            finding = partial(public, subject=folder.id)
+            if losses := ". ".join(each.text for each in folder.losses):
+                found.append(finding(kind="footage_missing", detail=losses))
+            if away := "; ".join(folder.away):
+                found.append(finding(kind="disk_failing", detail=away, audience=owners))
+        if (store := forecast_store(reports, copies)) and store.warning:
+            found.append(public(kind="short_of_space", subject=store.name, detail=store.warning))
         return found + [
-            HealthFinding(kind="not_copied", subject=each.id, detail=each.problem, audience=owners)
-            for each in (await self.copies.current() if self.copies else ())
-            if each.problem
+            public(
+                kind="not_copied", subject=self._name_store(e), detail=e.problem, audience=owners
+            )
+            for e in copies
+            if e.problem
         ]
+
+    async def _read_copies(self) -> list[StoreReport]:
+        return await self.copies.current() if self.copies else []
+
+    def _name_store(self, report: StoreReport) -> str:
+        """The store, and among several machines the one that cannot use it."""
+        has_machine = self.machines.is_shared or not report.store
+        return ", ".join(filter(None, (report.store, report.id * has_machine)))
 
     async def _check_outputs(self, tenant: str) -> list[HealthFinding]:
         if not (outputs := await self._wanted_outputs(tenant)):

@@ -15,6 +15,7 @@ from kilocam.events.retention.default_rule import (
     DefaultRetention,
     DefaultRetentionOut,
 )
+from kilocam.events.retention.folder_reports import FolderReport
 from kilocam.events.retention.preview import (
     FootageLossOut,
     PlannedChange,
@@ -28,6 +29,7 @@ from kilocam.events.retention.rule_changes import (
     RetentionRules,
 )
 from kilocam.events.retention.storage_reports import StorageReport
+from kilocam.events.retention.store_forecast import StoreForecast, forecast_store
 from kilocam.events.retention.store_reports import StoreReport, store_problems, store_summary
 from kilocam.fleet import Role
 from kilocam.fleet.access import Caller
@@ -58,6 +60,16 @@ class MachineForecastOut(DiskForecastOut):
     machine: str
 
 
+class StoreSpaceOut(ApiModel):
+    """The space of a folder that is the object store. When it is full, it takes no more copies."""
+
+    name: str
+    stored_bytes: int
+    free_bytes: int
+    days_that_fit: Annotated[float | None, Field(description="`null` while nothing is recorded.")]
+    is_short: Annotated[bool, Field(description="The rules need more than it can take.")]
+
+
 class RetentionOut(DiskForecastOut):
     """All machines together; `days_that_fit` is that of the machine that is shortest of space."""
 
@@ -67,6 +79,12 @@ class RetentionOut(DiskForecastOut):
     has_object_store: Annotated[bool, Field(description="Old footage need not fit on the disks.")]
     object_store: Annotated[str, Field(description="The state of the object store.")]
     object_store_problems: Annotated[list[str], Field(description="Why copies fail or are late.")]
+    object_store_space: Annotated[
+        StoreSpaceOut | None, Field(description="`null` for S3, and while a folder is away.")
+    ]
+    missing_footage: Annotated[
+        list[str], Field(description="Footage that is gone although Kilocam did not delete it.")
+    ]
 
 
 class PreviewRetention(ApiModel):
@@ -83,6 +101,7 @@ class RetentionEndpoints(EndpointSet):
     previews: RetentionPreview
     reports: ReportReader[StorageReport]
     store: ReportReader[StoreReport] | None
+    folders: ReportReader[FolderReport]
 
     @endpoint(
         name="get_retention",
@@ -139,7 +158,10 @@ class RetentionEndpoints(EndpointSet):
             for name in names
         ]
         total = _forecast(reports, with_names=is_owner)
-        copies = await self.store.current() if self.store and is_owner else []
+        copies = await self.store.current() if self.store else []
+        if (space := forecast_store(reports, copies)) and space.warning:
+            total = total.model_copy(update={"warnings": [*total.warnings, space.warning]})
+        copies, folders = (copies, await self.folders.current()) if is_owner else ([], [])
         return RetentionOut(
             **dict(total if is_owner else _without_totals(total)),
             machines=machines,
@@ -147,6 +169,12 @@ class RetentionEndpoints(EndpointSet):
             or any(each.has_store for each in reports),
             object_store=store_summary(copies),
             object_store_problems=store_problems(copies),
+            object_store_space=_store_space(space) if space and is_owner else None,
+            missing_footage=[
+                f"machine {each.id}: {loss.text}" if each.id else loss.text
+                for each in folders
+                for loss in each.losses
+            ],
         )
 
 
@@ -204,6 +232,28 @@ class DefaultRetentionEndpoints(EndpointSet):
     ) -> DefaultRetentionOut:
         """The recorders of all machines follow within seconds."""
         return await self.defaults.change(caller, given)
+
+    @endpoint(
+        name="accept_missing_footage",
+        summary="Stop reporting the footage that is missing from the disks now.",
+        method="POST",
+        path="/v1/retention/missing-footage/accept",
+        needs=Role.ADMIN,
+    )
+    async def accept_missing(self, caller: Caller, _given: Nothing) -> Nothing:
+        """Health and `kilocam verify` follow within seconds."""
+        await self.defaults.accept_losses(caller, await self.retention.folders.current())
+        return Nothing()
+
+
+def _store_space(space: StoreForecast) -> StoreSpaceOut:
+    return StoreSpaceOut(
+        name=space.name,
+        stored_bytes=space.stored_bytes,
+        free_bytes=space.free_bytes,
+        days_that_fit=None if space.fits_us is None else round(space.fits_us / DAY_US, 4),
+        is_short=space.is_short,
+    )
 
 
 def _forecast(reports: Sequence[StorageReport], *, with_names: bool = False) -> DiskForecastOut:

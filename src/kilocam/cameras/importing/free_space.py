@@ -20,6 +20,7 @@ from kilocam.recording.log.file_names import (
     read_directory,
 )
 from kilocam.recording.log.late_writer import IMPORT_FILES, spare_bytes, unfinished_files
+from kilocam.recording.log.maintain.storage_usage import default_size_limit
 
 _MAX_SIZE_SHARE = 0.95
 """The rest is left to the cameras, and to other imports that run meanwhile."""
@@ -29,18 +30,23 @@ _DISK_REMEDY = "free space there, or add a disk to storage.path"
 
 
 class ImportSpace:
-    """The room on the disks of a machine. Calls block, and may raise `OSError`."""
+    """The room on the disks of a machine. Calls block, and may raise `OSError`.
+
+    `max_size` gives the size limit; None if that follows the disks.
+    """
 
     def __init__(
         self,
         paths: Sequence[Path],
-        max_size: Callable[[], int],
+        max_size: Callable[[], int | None],
         marks: DiskIdentities | None = None,
         disk: Disk | None = None,
     ) -> None:
         self._paths, self._max_size, self._marks = paths, max_size, marks
         self._disk = disk or Disk()
         self._used_bytes, self._measure_at_s = 0, -math.inf
+        self._default_bytes = 0
+        """Without a size limit, the log may grow to this size on the disk with the most room."""
 
     def largest_upload(self) -> int:
         """The size of the largest file; upload and footage exist together for a while."""
@@ -77,9 +83,16 @@ class ImportSpace:
 
     def _below_max_size(self) -> int:
         if (begun_s := time.monotonic()) >= self._measure_at_s:
-            self._used_bytes = sum(map(_uncopied_bytes, self._spare()))
+            sizes = [(_uncopied_bytes(path), spare) for path, spare in self._spare().items()]
+            self._used_bytes = sum(used for used, _ in sizes)
+            self._default_bytes = self._used_bytes + max(
+                int(default_size_limit(used + spare) * _MAX_SIZE_SHARE) - used
+                for used, spare in sizes
+            )
             self._measure_at_s = begun_s + (time.monotonic() - begun_s) / _MEASURING_SHARE
-        return max(0, int(self._max_size() * _MAX_SIZE_SHARE) - self._used_bytes)
+        limit = self._max_size()
+        allowed = self._default_bytes if limit is None else int(limit * _MAX_SIZE_SHARE)
+        return max(0, allowed - self._used_bytes)
 
 
 def storage_error(error: OSError) -> ImportingError:

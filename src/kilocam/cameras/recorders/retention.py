@@ -16,6 +16,7 @@ from typing import NamedTuple
 
 from kilocam.cameras.exchange.assignment_file import AssignedCamera
 from kilocam.cameras.ingest import CameraStatus
+from kilocam.cameras.recorders.folder_watch import FolderWatch
 from kilocam.core import CameraKey, KilocamError, RetryDelay, now_us
 from kilocam.core.background import in_background, start_in_thread
 from kilocam.core.child_process import start_process
@@ -90,12 +91,15 @@ class RecorderRetention:
         self.report: StorageReport | None = None
         self.thinning = ThinningStatus()
         self._checked = CheckedFiles(storage.data.run, storage.paths)
+        self._machine = machine
+        self._folders = FolderWatch(storage, machine)
         self._warned_s = self._reported_s = -math.inf
 
     def use_storage(self, storage: LocalStorage, process: RetentionProcess) -> None:
         """Take further folders; a process `retention` that runs is replaced."""
         self._storage, self._process = storage, self._process and process
         self._checked = CheckedFiles(storage.data.run, storage.paths)
+        self._folders = FolderWatch(storage, self._machine)
 
     def set_sub_streams(self, cameras: Sequence[AssignedCamera]) -> None:
         """Take which sub streams are recorded, and which are only analysed."""
@@ -124,6 +128,7 @@ class RecorderRetention:
         if self._process is not None:
             steps.append(("thinning footage", self._run_process, _FOLLOW_EVERY_S))
             steps.append(("looking for hidden footage", self._report_hidden, _REPORT_EVERY_S))
+            steps.append(("looking for missing footage", self._report_missing, _FOLLOW_EVERY_S))
         async with asyncio.TaskGroup() as group:
             for name, step, every_s in steps:
                 retry = RetryDelay(_log, name, first_s=1, longest_s=60)
@@ -134,6 +139,11 @@ class RecorderRetention:
         find = partial(hidden_footage_problem, self._storage.paths)
         problem = await asyncio.shield(asyncio.wrap_future(start_in_thread(find, "log-path")))
         LastingFailure("footage_hidden", "disks").update(problem)
+
+    async def _report_missing(self) -> None:
+        if self._folders.is_due(self._followed):
+            check = partial(self._folders.run_once, self._followed)
+            await asyncio.shield(asyncio.wrap_future(start_in_thread(check, "log-path")))
 
     async def _follow_erasures(self) -> None:
         """Only sealed files can be rewritten, so the process `retention` may ask for a seal."""
@@ -174,7 +184,8 @@ class RecorderRetention:
             if rules.policy.thins
             else ThinningStatus()
         )
-        report = self._reporter.report(usage, rules, self._bitrates(), self.thinning, now_us())
+        bitrates = await asyncio.to_thread(self._read_other_bitrates) | self._bitrates()
+        report = self._reporter.report(usage, rules, bitrates, self.thinning, now_us())
         self.report = report
         if report.warning and time.monotonic() - self._warned_s > _WARN_EVERY_S:
             self._warned_s = time.monotonic()
@@ -194,6 +205,16 @@ class RecorderRetention:
                 first_s, first_bytes = now_s, status.bytes
             self._first_seen[key] = first_s, first_bytes
             bitrates[key] = round(8 * (status.bytes - first_bytes) / max(1.0, now_s - first_s))
+        return bitrates
+
+    def _read_other_bitrates(self) -> dict[CameraKey, int]:
+        """The cameras of the machine's other recorders fill the same disks, by their own rules."""
+        bitrates = {}
+        for name in {*self._storage.recorders()} - {self._name}:
+            with suppress(OSError, ValueError, KeyError):  # it has not reported yet
+                for each in json.loads(self._storage.data.camera_status(name).read_bytes()):
+                    if each["bitrate_bps"]:
+                        bitrates[CameraKey(each["tenant"], each["camera"])] = each["bitrate_bps"]
         return bitrates
 
     def _needs_process(self) -> bool:

@@ -34,9 +34,21 @@ def show(*, as_json: bool, tenant: str | None, client: ApiClient) -> None:
     click.echo(f"\n{_space_line(space)}")
     for machine in space["machines"]:
         click.echo(f"machine {machine['machine']}: {_space_line(machine)}")
-    lines = [f"warning: {text}" for text in (*space["warnings"], *space["problems"])]
-    lines += [f"warning: {text}" for text in space["object_store_problems"]]
-    for line in filter(None, (space["object_store"], *lines)):
+    kinds = "warnings", "problems", "object_store_problems", "missing_footage"
+    lines = [f"warning: {text}" for kind in kinds for text in space.get(kind, ())]
+    store = _store_line(space.get("object_store_space"))
+    for line in filter(None, (space["object_store"], store, *lines)):
+        click.echo(one_line(line))
+
+
+@retention.command(name="accept-loss", epilog="\b\nExample:\n  kilocam retention accept-loss")
+@client_options
+def accept_loss(*, client: ApiClient) -> None:
+    """Stop reporting the footage that is missing from the disks now, in Health and in `verify`."""
+    missing = client.call("GET", "/v1/retention")["missing_footage"]
+    if missing:
+        client.call("POST", "/v1/retention/missing-footage/accept", body={})
+    for line in [f"accepted: {text}" for text in missing] or ["no footage is missing"]:
         click.echo(one_line(line))
 
 
@@ -110,6 +122,16 @@ def _describe(rule: dict[str, str]) -> str:
     if rule["keep_key_frames"] != "0s":
         parts.append(f"key frames for {rule['keep_key_frames']}")
     return ", ".join(parts)
+
+
+def _store_line(space: dict[str, Any] | None) -> str:
+    if not space:
+        return ""
+    free, days = (
+        f"{space['name']} has {space['free_bytes'] / 1e9:,.1f} GB free",
+        space["days_that_fit"],
+    )
+    return free if days is None else f"{free}; about {days:,.1f} days fit there"
 
 
 def _space_line(space: dict[str, Any]) -> str:

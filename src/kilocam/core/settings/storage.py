@@ -14,7 +14,7 @@ from kilocam.core.settings.fields import (
     checked_by,
 )
 from kilocam.core.types.store_url import parse_store_url
-from kilocam.core.units import parse_duration, parse_size
+from kilocam.core.units import parse_duration
 
 
 class StorageSettings(Section):
@@ -33,8 +33,9 @@ class StorageSettings(Section):
     """Footage before an event that stays with it; 10 minutes at most."""
     after_event: EventMargin = parse_duration("10s")
     """Footage after an event that stays with it; 10 minutes at most."""
-    max_size: SizeBytes = parse_size("500GB")
-    """Limit for the footage of all cameras. The oldest footage is deleted first."""
+    max_size: SizeBytes | None = None
+    """Limit for the footage of all cameras. The oldest footage is deleted first. Default: the
+    space that each disk has for footage, less a fifth of it or at most 50 GB."""
     encrypt: bool = False
     """Encrypt new footage and kept clips with a key for each tenant. Set it on all machines."""
     cold: Annotated[str, checked_by(lambda text: text and parse_store_url(text))] = ""

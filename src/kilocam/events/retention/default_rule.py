@@ -1,14 +1,26 @@
 """The default retention and the size limit, which apply to all tenants."""
 
+import asyncio
+import shutil
+from collections import Counter
+from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Annotated
 
 from pydantic import Field
 
 from kilocam.core.settings import StorageSettings
 from kilocam.core.types.api_model import ApiModel
-from kilocam.events.retention.preview import FootageLossOut, RetentionPreview, sum_losses
-from kilocam.events.retention.rule_changes import RetentionDurations, format_durations
+from kilocam.events.retention.folder_reports import FolderReport
+from kilocam.events.retention.preview import (
+    FootageLossOut,
+    PlannedChange,
+    RetentionPreview,
+    sum_losses,
+)
+from kilocam.events.retention.rule_changes import OwnKeepOut, RetentionDurations, format_durations
 from kilocam.events.retention.rule_store import (
     CHOSEN_RULE_ID,
     StorageDefaults,
@@ -20,8 +32,7 @@ from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.fleet import SYSTEM, Fleet, InvalidField, Role
 from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.reports import ReportReader
-
-_BUILT_IN = StorageSettings()
+from kilocam.recording.log.maintain.storage_usage import default_size_limit
 
 
 class ChangeDefaultRetention(RetentionDurations):
@@ -30,6 +41,9 @@ class ChangeDefaultRetention(RetentionDurations):
     max_bytes: Annotated[
         int | None, Field(ge=10**6, le=2**53, description="Limit for the footage on each machine.")
     ] = None
+    for_all_cameras: Annotated[
+        bool, Field(description="Remove the `keep` of your cameras and groups, so all follow.")
+    ] = False
 
     def over(self, old: StoredRetentionRule) -> StoredRetentionRule:
         """The stored choice after this change."""
@@ -49,6 +63,11 @@ class DefaultRetentionOut(ApiModel):
         list[str], Field(description="Machines whose own file has `storage.max_size`.")
     ]
     may_change: bool
+    follows_disks: Annotated[bool, Field(description="No size limit was set: the disks decide.")]
+    disk_bytes: Annotated[int, Field(description="The limit that follows the disks.")]
+    own_keeps: Annotated[
+        list[OwnKeepOut], Field(description="The owner's cameras that do not follow `keep`.")
+    ]
 
 
 class DefaultLossOut(FootageLossOut):
@@ -61,12 +80,13 @@ class DefaultLossOut(FootageLossOut):
 
 @dataclass(frozen=True, slots=True)
 class DefaultRetention:
-    """Reads and changes them; `storage` is of this machine's settings."""
+    """Reads and changes them; `storage` and `folders` are of this machine's settings."""
 
     fleet: Fleet
     storage: StorageSettings
     reports: ReportReader[StorageReport]
     preview: RetentionPreview
+    folders: Sequence[Path]
 
     async def get(self, caller: Caller) -> DefaultRetentionOut:
         """The values that apply, and who decides them."""
@@ -74,34 +94,60 @@ class DefaultRetention:
         limits = {each.machine: each.size_in_settings for each in await self.reports.current()}
         if not any(limits):  # a single machine, whose report may be from before its start
             limits = {"": size_in_settings(self.storage)}
-        is_fixed = all(limits.values())
-        size = max(filter(None, limits.values())) if is_fixed else defaults.max_size(_BUILT_IN)
+        is_fixed, disk_bytes = all(limits.values()), await self.default_limit()
+        size = max(filter(None, limits.values())) if is_fixed else defaults.chosen_size
         machines = sorted(name for name, limit in limits.items() if name and limit)
+        own = await self.preview.rules.own_keeps(caller.tenant) if caller.is_owner else None
         return DefaultRetentionOut(
             rule=format_durations(defaults.rule),
-            max_bytes=size if caller.is_owner else 0,
+            max_bytes=(size or disk_bytes) if caller.is_owner else 0,
             in_settings=[*defaults.in_settings, *["max_bytes"] * is_fixed],
             machines_with_limit=machines if caller.is_owner else [],
             may_change=caller.is_owner and caller.principal.role is Role.ADMIN,
+            follows_disks=size is None,
+            disk_bytes=disk_bytes if caller.is_owner else 0,
+            own_keeps=own.cameras if own else [],
         )
+
+    async def default_limit(self) -> int:
+        """The size limit that follows the disks, of the machine that has the largest."""
+        limits = Counter[str]()
+        for each in await self.reports.current():
+            limits[each.machine] += each.default_limit
+        return max(limits.values(), default=0) or await asyncio.to_thread(self._limit_of_free_space)
+
+    def _limit_of_free_space(self) -> int:
+        """Until a recorder has measured its footage."""
+        by_disk = {}
+        for folder in self.folders:
+            with suppress(OSError):  # a missing disk has no space
+                by_disk[folder.stat().st_dev] = default_size_limit(shutil.disk_usage(folder).free)
+        return sum(by_disk.values())
 
     async def forecast(self, caller: Caller, given: ChangeDefaultRetention) -> list[StorageReport]:
         """Computed here, so it follows a change before the recorders report again."""
         # With values of its own, a further tenant could work the sizes out.
         values = given.model_dump(exclude_none=True) if caller.is_owner else {}
         planned = await self._planned(ChangeDefaultRetention(**values))
-        rule, size = planned.rule, planned.max_size(_BUILT_IN)
-        return [each.under(rule, size) for each in await self.reports.current()]
+        reports = await self.reports.current()
+        if given.for_all_cameras and caller.is_owner:
+            own = await self.preview.rules.own_keeps(caller.tenant)
+            reports = [
+                each.replace(rates=[(own.after(source), rate) for source, rate in each.rates])
+                for each in reports
+            ]
+        return [each.under(planned.rule, planned.chosen_size) for each in reports]
 
     async def measure_loss(self, caller: Caller, given: ChangeDefaultRetention) -> DefaultLossOut:
         """The loss; nothing is changed."""
         await self._check(caller, given)
         planned, losses = await self._planned(given), list[FootageLossOut]()
+        resets = await self._resets(caller, given)
         for tenant in {*await self.fleet.tenant_ids()} - {SYSTEM}:
-            losses += (await self.preview.losses(tenant, (), planned.rule)).values()
-        size = planned.max_size(_BUILT_IN)
+            changes = resets if tenant == caller.tenant else ()
+            losses += (await self.preview.losses(tenant, changes, planned.rule)).values()
         over = sum(
-            max(0, each.used_bytes - size)
+            max(0, each.used_bytes - (planned.chosen_size or each.default_limit))
             for each in await self.reports.current()
             if "max_bytes" in given.model_fields_set and not each.size_in_settings
         )
@@ -113,7 +159,28 @@ class DefaultRetention:
         await self.fleet.documents.change_or(
             SYSTEM, StoredRetentionRule(id=CHOSEN_RULE_ID), given.over
         )
+        # Afterwards, so that no camera follows a shorter earlier default for a moment.
+        for change in await self._resets(caller, given):
+            await self.preview.rules.change(caller, change)
         return await self.get(caller)
+
+    async def accept_losses(self, caller: Caller, reports: Sequence[FolderReport]) -> None:
+        """Tell the recorders that the footage which they miss now will not come back."""
+        if not caller.is_owner:
+            raise Problem(403, "forbidden", "the disks belong to all tenants: tell the operator")
+        ids = tuple(loss.id for report in reports for loss in report.losses)
+        await self.fleet.documents.change_or(
+            SYSTEM,
+            StoredRetentionRule(id=CHOSEN_RULE_ID),
+            lambda old: old.replace(accepted_losses=ids),
+        )
+
+    async def _resets(self, caller: Caller, given: ChangeDefaultRetention) -> list[PlannedChange]:
+        """The changes for `for_all_cameras`; groups first, whose rule a camera would follow."""
+        if not given.for_all_cameras:
+            return []
+        changes = (await self.preview.rules.own_keeps(caller.tenant)).changes
+        return [PlannedChange(**each.model_dump(exclude_unset=True)) for each in changes]
 
     async def _check(self, caller: Caller, given: ChangeDefaultRetention) -> None:
         present = await self.get(caller)

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 
 from kilocam.core.types.retention_rule import FOR_EVER_US, FootageParts, RetentionRule
-from kilocam.core.units import SECOND_US
+from kilocam.core.units import HOUR_US, SECOND_US
 
 ASSUMED_SHARES = {
     FootageParts.ALL: 1.0,
@@ -16,6 +16,8 @@ ASSUMED_SHARES = {
     FootageParts.NONE: 0.0,
 }
 """The size of thinned footage beside complete footage, until thinning has measured it."""
+_MIN_MEASURED_S = 600
+_NEARLY_FULL = 0.8
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -55,6 +57,21 @@ def forecast_retention(
     return RetentionForecast(
         promised_us=promised_us, fits_us=fits_us, needed_bytes=round(size_at(promised_us))
     )
+
+
+def is_measured(used_bytes: int, capacity_bytes: int, bytes_per_s: float) -> bool:
+    """A short recording says too little about the rate to wake anybody, unless space is ending."""
+    return used_bytes >= min(
+        _NEARLY_FULL * capacity_bytes, _MIN_MEASURED_S * bytes_per_s or capacity_bytes
+    )
+
+
+def describe_age(duration_us: float) -> str:
+    """An age in minutes, hours or days, for a warning."""
+    hours = duration_us / HOUR_US
+    if hours < 2:
+        return f"{hours * 60:.0f} minutes"
+    return f"{hours:.0f} hours" if hours < 48 else f"{hours / 24:.1f}".removesuffix(".0") + " days"
 
 
 def _stored_s(rule: RetentionRule, age_us: int, shares: Mapping[int, float]) -> float:

@@ -10,6 +10,7 @@ from kilocam.core.database import SYSTEM
 from kilocam.core.files import write_atomic
 from kilocam.events.retention.erasure_copy import ErasureStatusFile
 from kilocam.events.retention.event_times import DatabaseEventTimes
+from kilocam.events.retention.folder_reports import FolderReport
 from kilocam.events.retention.report_builder import (
     ThinningStatus,
     read_thinning_status,
@@ -153,6 +154,8 @@ class ErasingPasses:
 
 async def report_storage(run_dir: Path, documents: DocumentStore) -> None:
     """Copy the reports of this machine's recorders to the database."""
+    for folders in await asyncio.to_thread(FolderReport.read_local, run_dir):
+        await documents.put(SYSTEM, folders)
     for report in await asyncio.to_thread(StorageReport.read_local, run_dir):
         await documents.put(SYSTEM, report)
         oldest_us = report.at_us if report.oldest_us is None else report.oldest_us

@@ -9,15 +9,13 @@ from pydantic import BaseModel
 from kilocam.core import HOUR_US, CameraKey
 from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import StorageSettings
+from kilocam.events.retention.forecast import describe_age, is_measured
 from kilocam.events.retention.rule_file import MachineRules
 from kilocam.events.retention.rule_store import CameraRetention, RetentionValues, size_in_settings
 from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.recording.log import StorageUsage
 from kilocam.recording.types.sub_streams import camera_of, is_sub_stream
 
-_MIN_MEASURED_S = 600
-"""A shorter recording says too little about the rate to wake anybody, unless space is ending."""
-_NEARLY_FULL = 0.8
 _RELIEF = 1.05
 """A warning ends when this much of the promise fits, so that it does not come and go."""
 
@@ -86,10 +84,11 @@ class StorageReporter:
             size_in_settings=size_in_settings(self._storage),
             rates=tuple((source, bytes_per_s * rate / total) for source, rate in rates.items()),
             shares=thinning.shares,
+            disks=usage.disks,
         ).under(rules.default, rules.max_size)
-        return report.replace(warning=self._warning(usage, report))
+        return report.replace(warning=self._warning(usage, report, rules.max_size))
 
-    def _warning(self, usage: StorageUsage, forecast: StorageReport) -> str:
+    def _warning(self, usage: StorageUsage, forecast: StorageReport, max_size: int | None) -> str:
         early, capacity = usage.early, forecast.capacity_bytes
         is_recent = early.last_us > 0 and abs(forecast.at_us - early.last_us) < HOUR_US
         is_deleting = is_recent and (
@@ -97,29 +96,27 @@ class StorageReporter:
         )
         if is_deleting and self._storage.cold:
             return (
-                f"the disk is full, so footage was deleted after {_days(early.age_us)} without a "
-                "copy in the object store; repair the store, or add disk space"
+                f"the disk is full, so footage was deleted after {describe_age(early.age_us)} "
+                "without a copy in the object store; repair the store, or add disk space"
             )
         limit = "storage.max_size" if forecast.size_in_settings else "the size limit"
-        remedy = f"raise {limit}" if capacity < forecast.room_bytes else "add disk space"
+        remedy = f"raise {limit}" if capacity == max_size else "add disk space"
         remedy += ", or shorten the retention rules"
         if is_deleting:
             return (
-                f"footage is deleted for space after {_days(early.age_us)}, which is earlier than "
-                f"its rule says; {remedy}"
+                f"footage is deleted for space after {describe_age(early.age_us)}, which is "
+                f"earlier than its rule says; {remedy}"
             )
         if forecast.fits_us is None or self._storage.cold:
             return ""
-        is_certain = usage.used_bytes >= min(
-            _NEARLY_FULL * capacity, _MIN_MEASURED_S * usage.bytes_per_s or capacity
-        )
+        is_certain = is_measured(usage.used_bytes, capacity, usage.bytes_per_s)
         wanted_us = forecast.promised_us * (_RELIEF if self._is_short else 1)
         self._is_short = is_certain and forecast.fits_us < wanted_us
         if not self._is_short:
             return ""
         return (
-            f"there is room for about {_days(forecast.fits_us)} of footage, and the rules keep it "
-            f"for up to {_days(forecast.promised_us)}, which needs "
+            f"there is room for about {describe_age(forecast.fits_us)} of footage, and the rules "
+            f"keep it for up to {describe_age(forecast.promised_us)}, which needs "
             f"{forecast.needed_bytes / 1e9:,.1f} GB; {remedy}"
         )
 
@@ -127,10 +124,3 @@ class StorageReporter:
 def _without_thinning(source: CameraRetention) -> CameraRetention:
     own = RetentionValues(keep_us=source.own.keep_us, events_us=0, key_frames_us=0)
     return CameraRetention(own=own, groups=source.groups)
-
-
-def _days(duration_us: int) -> str:
-    hours = duration_us / HOUR_US
-    if hours < 2:
-        return f"{hours * 60:.0f} minutes"
-    return f"{hours:.0f} hours" if hours < 48 else f"{hours / 24:.1f}".removesuffix(".0") + " days"

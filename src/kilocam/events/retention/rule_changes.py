@@ -17,6 +17,7 @@ from kilocam.events.retention.rule_store import (
     load_defaults,
 )
 from kilocam.fleet import (
+    Camera,
     CameraChange,
     CameraDetails,
     Fleet,
@@ -78,6 +79,33 @@ class RetentionRuleList(WholeList[RetentionRuleOut]):
     default: Annotated[RetentionDurations, Field(description="The rule of all other cameras.")]
 
 
+class OwnKeepOut(ApiModel):
+    """A camera whose own rule, or that of its group, says how long all footage stays."""
+
+    camera: str
+    keep: str
+    in_settings: Annotated[bool, Field(description="The settings file decides it.")]
+
+
+@dataclass(frozen=True, slots=True)
+class OwnKeeps:
+    """The exceptions from the default `keep` in a tenant."""
+
+    cameras: list[OwnKeepOut]
+    changes: list[ChangeRetention]
+    """They remove each `keep` that is not in the settings file."""
+    removed: set[RetentionValues]
+    """The rules of cameras and groups that these changes concern."""
+
+    def after(self, source: CameraRetention) -> CameraRetention:
+        """What decides the rule of a camera after the changes."""
+
+        def reset(values: RetentionValues) -> RetentionValues:
+            return values.model_copy(update={"keep_us": None}) if values in self.removed else values
+
+        return CameraRetention(own=reset(source.own), groups=tuple(map(reset, source.groups)))
+
+
 @dataclass(frozen=True, slots=True)
 class RetentionRules:
     """Reads and changes the rules; `storage` is of this machine's settings."""
@@ -93,15 +121,40 @@ class RetentionRules:
             for id_, values in sorted(stored.items())
             if id_.startswith("group/")
         ]
-        details = await self.fleet.documents.list(tenant, CameraDetails)
-        groups = {each.id: each.groups for each in details}
-        for camera in await self.fleet.all_cameras(tenant):
-            found = CameraRetention.of_camera(
-                camera.id, camera.keep_us, groups.get(camera.id, ()), stored
-            )
-            if found != CameraRetention() and not camera.url.startswith(f"{SITE_SCHEME}:"):
+        for camera, found in await self._camera_rules(tenant, stored):
+            if found != CameraRetention():
                 items.append(_rule_out(found.own, found.rule(default), camera=camera.id))
         return RetentionRuleList(default=format_durations(default), items=items)
+
+    async def own_keeps(self, tenant: str) -> OwnKeeps:
+        """The cameras that a change of the default `keep` does not reach."""
+        default, stored = await self.default_rule(), await self.stored_rules(tenant)
+        found = OwnKeeps([], [], set())
+        for id_, values in sorted(stored.items()):
+            if id_.startswith("group/") and values.keep_us:
+                found.changes.append(ChangeRetention(group=id_.removeprefix("group/"), keep=None))
+                found.removed.add(values)
+        for camera, source in await self._camera_rules(tenant, stored):
+            if any(each.keep_us for each in (source.own, *source.groups)):
+                is_fixed = bool(camera.declared and camera.keep_us)
+                keep = format_duration(source.rule(default).keep_us)
+                found.cameras.append(OwnKeepOut(camera=camera.id, keep=keep, in_settings=is_fixed))
+                if camera.keep_us and not is_fixed:
+                    found.changes.append(ChangeRetention(camera=camera.id, keep=None))
+                    found.removed.add(source.own)
+        return found
+
+    async def _camera_rules(
+        self, tenant: str, stored: dict[str, RetentionValues]
+    ) -> list[tuple[Camera, CameraRetention]]:
+        """Of the cameras that are recorded here; a site applies its own rules."""
+        details = await self.fleet.documents.list(tenant, CameraDetails)
+        groups = {each.id: each.groups for each in details}
+        return [
+            (e, CameraRetention.of_camera(e.id, e.keep_us, groups.get(e.id, ()), stored))
+            for e in await self.fleet.all_cameras(tenant)
+            if not e.url.startswith(f"{SITE_SCHEME}:")
+        ]
 
     async def change(self, caller: Caller, given: ChangeRetention) -> RetentionRuleOut:
         """Store the values; the recorders follow within seconds."""

@@ -37,11 +37,13 @@ class MachineRules:
     """The rules as one machine follows them."""
 
     default: RetentionRule
-    max_size: int
+    max_size: int | None
+    """None: the limit follows the disks."""
     sources: Mapping[CameraKey, CameraRetention]
     """What decides the rule of each camera, beside the default."""
     policy: RetentionPolicy
     erased_tenants: Collection[str] = ()
+    accepted_losses: Collection[str] = ()
 
 
 def load_rules(
@@ -99,6 +101,7 @@ def resolve_rules(
         sources=sources,
         policy=RetentionPolicy({key: resolved[each] for key, each in sources.items()}),
         erased_tenants=rules.erased_tenants,
+        accepted_losses=rules.accepted_losses,
     )
 
 

@@ -82,6 +82,8 @@ class StoredRetentionRule(Document):
     """Of `DEFAULT_RULE_ID`: the keys that the file sets."""
     max_size: int | None = None
     """Of `CHOSEN_RULE_ID`: the limit for each machine whose file has none."""
+    accepted_losses: tuple[str, ...] = ()
+    """Of `CHOSEN_RULE_ID`: the ids of missing footage that is no longer to be reported."""
 
 
 class StorageDefaults(BaseModel):
@@ -95,6 +97,7 @@ class StorageDefaults(BaseModel):
     """The keys that this file sets; the other values of `default` are built in."""
     chosen: RetentionValues = RetentionValues()
     chosen_size: int | None = None
+    accepted_losses: tuple[str, ...] = ()
 
     @classmethod
     def of_documents(cls, documents: Iterable[StoredRetentionRule]) -> Self:
@@ -106,6 +109,7 @@ class StorageDefaults(BaseModel):
             in_settings=file.in_settings if file else (),
             chosen=chosen.values,
             chosen_size=chosen.max_size,
+            accepted_losses=chosen.accepted_losses,
         )
 
     def with_file(self, storage: StorageSettings) -> Self:
@@ -121,14 +125,14 @@ class StorageDefaults(BaseModel):
         chosen = self.chosen.model_copy(update=overruled)
         return chosen.over(self.default.over(RetentionRule(keep_us=0)))
 
-    def max_size(self, storage: StorageSettings) -> int:
-        """The limit of the machine with these settings."""
-        return size_in_settings(storage) or self.chosen_size or storage.max_size
+    def max_size(self, storage: StorageSettings) -> int | None:
+        """The limit of the machine with these settings; None if it follows the disks."""
+        return size_in_settings(storage) or self.chosen_size
 
 
 def size_in_settings(storage: StorageSettings) -> int | None:
     """`storage.max_size`, if the file or the environment sets it."""
-    return storage.max_size if "max_size" in storage.model_fields_set else None
+    return storage.max_size
 
 
 def _set_keys(storage: StorageSettings) -> tuple[str, ...]:

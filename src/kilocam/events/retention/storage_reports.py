@@ -9,11 +9,13 @@ from pydantic import Field
 from kilocam.core.database import SYSTEM, ControlDatabase
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.retention_rule import RetentionRule
+from kilocam.events.retention.folder_reports import FolderReport
 from kilocam.events.retention.forecast import forecast_retention
 from kilocam.events.retention.rule_store import CameraRetention
 from kilocam.events.retention.store_reports import StoreReport
 from kilocam.fleet.documents import Document, DocumentStore
 from kilocam.fleet.reports import Report
+from kilocam.recording.log.maintain.storage_usage import DiskUsage, default_size_limit
 
 _SQL = load_queries("kilocam.fleet")
 
@@ -46,17 +48,41 @@ class StorageReport(Report):
     """Bytes a second of the cameras that are alike."""
     shares: dict[int, float] = Field(default_factory=dict)
     """See `forecast_retention`."""
+    disks: tuple[DiskUsage, ...] = ()
+    default: RetentionRule | None = None
+    """The rule with which the forecast was made."""
 
-    def under(self, default: RetentionRule, max_size: int) -> Self:
-        """The report with the forecast for a default rule and a size limit."""
+    @property
+    def default_limit(self) -> int:
+        """The size limit that follows the disks."""
+        rooms = [each.room_bytes for each in self.disks] or [self.room_bytes]
+        return sum(map(default_size_limit, rooms))
+
+    def rates_by_rule(self) -> dict[RetentionRule, float]:
+        """Bytes a second under each rule that cameras follow."""
+        rates = defaultdict[RetentionRule, float](float)
+        if self.default is not None:
+            for source, rate in self.rates:
+                rates[source.rule(self.default)] += rate
+        return rates
+
+    def under(self, default: RetentionRule, max_size: int | None) -> Self:
+        """The report with the forecast for a default rule and a size limit, if one is set."""
         if not self.room_bytes:
             return self
-        capacity = min(self.size_in_settings or max_size, self.room_bytes)
-        rates = defaultdict[RetentionRule, float](float)
-        for source, rate in self.rates:
-            rates[source.rule(default)] += rate
-        forecast = forecast_retention(rates, capacity, self.shares)
-        return self.replace(capacity_bytes=capacity, **(asdict(forecast) if forecast else {}))
+        limit = self.size_in_settings or max_size
+        capacity = min(limit or self.default_limit, self.room_bytes)
+        planned = self.replace(capacity_bytes=capacity, default=default)
+        usable = min([capacity, *self._totals_when_full(has_limit=bool(limit))])
+        forecast = forecast_retention(planned.rates_by_rule(), usable, self.shares)
+        return planned.replace(**asdict(forecast)) if forecast else planned
+
+    def _totals_when_full(self, *, has_limit: bool) -> list[int]:
+        """The footage of all disks when each one is full; its cameras then lose their oldest."""
+        total = sum(each.bytes_per_s for each in self.disks)
+        limit_of = int if has_limit else default_size_limit
+        written = (each for each in self.disks if each.bytes_per_s)
+        return [round(limit_of(each.room_bytes) * total / each.bytes_per_s) for each in written]
 
 
 class FootageAge(Document):
@@ -76,6 +102,7 @@ async def forget_reports(documents: DocumentStore, machine: str) -> None:
         FleetUnavailable: the database cannot be reached.
     """
     await documents.remove(SYSTEM, StoreReport, machine)
+    await documents.remove(SYSTEM, FolderReport, machine)
     for report in await documents.list(SYSTEM, StorageReport):
         if report.machine == machine:
             await documents.remove(SYSTEM, StorageReport, report.id)

@@ -18,6 +18,10 @@ class StoreReport(Report):
     waiting_bytes: int = 0
     """Footage of this machine that has no copy yet, also in open files."""
     problem: str = ""
+    store: str = ""
+    """Its folder or address."""
+    free_bytes: int | None = None
+    """None if the store does not tell, or does not answer."""
 
 
 def store_problems(reports: list[StoreReport]) -> list[str]:

@@ -27,6 +27,7 @@ _ERASE_S = 1.0
 _REPORT_S = 30.0
 _EXPIRE_S = 30.0
 _SHARE_S = 10.0
+_MEASURE_S = 10.0
 _LONGEST_RETRY_S = 10.0
 _log = logging.getLogger(__name__)
 
@@ -47,6 +48,7 @@ class StoreTasks:
             "copying open files": partial(self._repeat, service.copy_tails, tails_s),
             "reporting to the object store": partial(self._repeat, service.report, _REPORT_S),
             "deleting old copies": partial(self._repeat, service.expire, _EXPIRE_S),
+            "measuring the object store": partial(self._repeat, service.measure, _MEASURE_S),
             "erasing in the object store": self._erase,
             "sharing the state of the copies": partial(self._share, documents),
         }
@@ -95,6 +97,8 @@ class StoreTasks:
             stored_bytes=self._service.stored_bytes,
             waiting_bytes=self._service.waiting_bytes,
             problem=self._service.health.problem,
+            store=str(self._service.bucket.url),
+            free_bytes=self._service.free_bytes,
         )
 
     async def _share(self, documents: DocumentStore) -> None:

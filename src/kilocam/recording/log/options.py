@@ -1,5 +1,6 @@
 """Settings of a log writer; docs/design/record.md has the reasons for the defaults."""
 
+import sys
 from dataclasses import dataclass
 
 from kilocam.core.units import SECOND_US
@@ -12,8 +13,8 @@ class LogOptions:
 
     keep_us: int = 7 * 86_400 * SECOND_US
     """Retention of cameras without a `keep` of their own."""
-    max_size: int = 500_000_000_000
-    """Bytes of all files on all paths."""
+    max_size: int | None = sys.maxsize
+    """Bytes of all files on all paths; None: `default_size_limit` on each disk."""
     seal_size: int = 256 << 20
     seal_age_us: int = 600 * SECOND_US
     ring_bytes: int = 64 << 20

@@ -59,7 +59,7 @@ class StoreMachine:
 
 
 class StoreService:
-    """`copy`, `copy_tails`, `report` and `expire` are the tasks; run them through `attempt`."""
+    """`copy`, `copy_tails`, `report`, `measure` and `expire` are the tasks, for `attempt`."""
 
     def __init__(
         self, storage: StorageSettings, machine: StoreMachine, clock: Clock, *, retries: int = 2
@@ -91,6 +91,8 @@ class StoreService:
         self.health = CopyHealth(str(self.bucket.url), clock)
         self.local = LocalFiles(machine.paths, clock, self._is_due, machine.erasures)
         self.backlog = Backlog()
+        self.free_bytes: int | None = None
+        """Of the store; None if it does not tell, or does not answer."""
         self._writer, self._expiry = self._maintainer(_own_folder(machine), new_root)
         self._files = FileCopier(self._writer, self._other_pages, clock)
         self._tails = TailCopier(self._writer, storage.copy_every, clock, machine.erasures)
@@ -218,6 +220,15 @@ class StoreService:
     def report(self) -> bool:
         """Write the root, so that other machines know that this one lives."""
         self._writer.report(self._clock.wall_us())
+        return False
+
+    def measure(self) -> bool:
+        """Ask for the free space. This also notices a share that is gone while nothing waits."""
+        try:
+            self.free_bytes = self.bucket.free_bytes()
+        except ObjectStoreError:
+            self.free_bytes = None
+            raise
         return False
 
     def expire(self) -> bool:

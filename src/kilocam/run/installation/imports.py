@@ -58,7 +58,7 @@ def import_space(installation: Installation) -> ImportSpace:
     """The room on this machine."""
     file = RetentionRuleFile(installation.data, installation.settings)
 
-    def max_size() -> int:
+    def max_size() -> int | None:
         with suppress(ConfigError):  # the recorder reports it
             if rules := file.rules():
                 return rules.max_size

@@ -197,6 +197,32 @@ async def test_forecast_follows_a_default_before_any_recorder_does(parts: Parts)
     assert (guest["days_that_fit"], guest["capacity_bytes"]) == (2, 0)
 
 
+async def test_default_names_cameras_that_do_not_follow_it_and_can_reach_all(parts: Parts) -> None:
+    api, _ = parts
+    path, admin, gb = "/v1/retention/default", api.admin(), 10**9
+    ok(await admin.patch("/v1/retention/rules", json={"camera": "yard", "keep": "1d"}))
+    doors = {"group": "Doors/1", "keep": "2d", "keep_events": "3d"}
+    ok(await admin.patch("/v1/retention/rules", json=doors))
+    shown = ok(await admin.get(path))
+    assert [(e["camera"], e["keep"]) for e in shown["own_keeps"]] == [
+        ("gate", "2d"),
+        ("yard", "1d"),
+    ]
+    yard, rate = CameraRetention(own=RetentionValues(keep_us=DAY)), gb / 86_400
+    sizes = {"used_bytes": 0, "capacity_bytes": 0, "room_bytes": 5 * gb, "bytes_per_s": rate}
+    report = StorageReport(at_us=now_us(), machine="", rates=[(yard, rate)], **sizes)
+    StorageReport.file(api.installation.data.run, "r").write_text(report.model_dump_json())
+    assert ok(await admin.get(f"{path}/forecast"))["promised_days"] == 1
+    planned = ok(await admin.get(f"{path}/forecast?for_all_cameras=true"))
+    assert (planned["promised_days"], planned["days_that_fit"]) == (5, 4)
+
+    shown = ok(await admin.patch(path, json={"for_all_cameras": True}))
+    assert (shown["own_keeps"], shown["follows_disks"], shown["max_bytes"]) == ([], True, 4 * gb)
+    assert ok(await admin.get("/v1/storage"))["max_bytes"] == 4 * gb
+    rules = {e["camera"]: e["rule"] for e in ok(await admin.get("/v1/retention/rules"))["items"]}
+    assert (rules["gate"]["keep"], rules["gate"]["keep_events"]) == ("5d", "3d")
+
+
 async def test_events_are_known_only_where_analysis_has_been(parts: Parts) -> None:
     api, control = parts
     times = DatabaseEventTimes(control, asyncio.get_running_loop())

@@ -14,7 +14,7 @@ from kilocam.events.retention.report_builder import StorageReporter, ThinningSta
 from kilocam.events.retention.rule_file import load_rules, resolve_rules, rules_file
 from kilocam.events.retention.rule_store import RetentionRuleSet
 from kilocam.recording.log import StorageUsage
-from kilocam.recording.log.maintain.storage_usage import EarlyDeletions
+from kilocam.recording.log.maintain.storage_usage import DiskUsage, EarlyDeletions
 from kilocam.run.installation.installation import Installation
 
 DAY_S = 86_400
@@ -57,7 +57,21 @@ def test_warning_comes_before_footage_goes_and_names_the_remedy(report):
     assert "storage.max_size" in report(max_size="50GB").warning
     short = report(replace(USAGE, free_bytes=29 * GB))
     assert "disk space" in short.warning
-    assert short.fits_us / DAY == pytest.approx(3, abs=0.01)
+    assert short.fits_us / DAY == pytest.approx(2.4, abs=0.01)
+
+
+@pytest.mark.parametrize(("room", "limit"), [(10, 8), (250, 200), (8000, 7950)])
+def test_default_limit_follows_the_disk(report, room, limit):
+    assert report(replace(USAGE, free_bytes=(room - 1) * GB)).capacity_bytes == limit * GB
+
+
+def test_disk_that_is_full_first_decides_how_many_days_fit(report):
+    half = USAGE.bytes_per_s / 2
+    small = DiskUsage(device=1, used_bytes=GB, free_bytes=24 * GB, bytes_per_s=half)
+    large = DiskUsage(device=2, used_bytes=0, free_bytes=1000 * GB, bytes_per_s=half)
+    found = report(replace(USAGE, free_bytes=1024 * GB, disks=(small, large)))
+    assert found.fits_us / DAY == pytest.approx(4, abs=0.01)
+    assert found.warning
 
 
 def test_no_warning_without_a_promise_at_risk(report):

@@ -2,7 +2,7 @@
 
 import asyncio
 import shutil
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -135,6 +135,8 @@ class CameraSetupEndpoints(EndpointSet):
     settings: StorageSettings
     folders: Sequence[Path]
     networks: NetworkGuard
+    default_limit: Callable[[], Awaitable[int]]
+    """The size limit that follows the disks."""
 
     def __post_init__(self) -> None:
         self._defaults = StorageDefaults().with_file(self.settings)
@@ -246,9 +248,10 @@ class CameraSetupEndpoints(EndpointSet):
         """Settings and free space."""
         with suppress(FleetUnavailable):  # then the last known ones
             self._defaults = await load_defaults(self.fleet.documents, self.settings)
+        limit = self._defaults.max_size(self.settings) or await self.default_limit()
         return StorageOut(
             keep=format_duration(self._defaults.rule.keep_us),
-            max_bytes=self._defaults.max_size(self.settings) if caller.is_owner else 0,
+            max_bytes=limit if caller.is_owner else 0,
             free_bytes=await asyncio.to_thread(self._free_bytes) if caller.is_owner else 0,
         )
 

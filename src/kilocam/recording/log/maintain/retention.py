@@ -12,10 +12,11 @@ import logging
 import os
 import threading
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from kilocam.core import DAY_US, HOUR_US, CameraKey, Clock
+from kilocam.core import DAY_US, HOUR_US, CameraKey, Clock, group_values
 from kilocam.core.failures import task_failure
 from kilocam.core.tasks import supervised_thread
 from kilocam.core.types.retention_rule import FootageParts, RetentionRule
@@ -37,7 +38,13 @@ from kilocam.recording.log.maintain.retention_policy import (
     plan_rewrite,
 )
 from kilocam.recording.log.maintain.rewrite import read_contents
-from kilocam.recording.log.maintain.storage_usage import EarlyDeletions, StorageUsage, write_rate
+from kilocam.recording.log.maintain.storage_usage import (
+    DiskUsage,
+    EarlyDeletions,
+    StorageUsage,
+    default_size_limit,
+    write_rate,
+)
 from kilocam.recording.log.options import LogOptions
 
 _PASS_S = 5.0
@@ -75,7 +82,7 @@ class Retention:
         self._policy: RetentionPolicy | None = None
         self._early = EarlyDeletions()
         self.max_size = options.max_size
-        """Any thread may change it."""
+        """Any thread may change it. None: the limit follows each disk."""
         self.usage: StorageUsage | None = None
         """For any thread; None while another recorder deletes."""
         self._has_warned = False
@@ -124,7 +131,7 @@ class Retention:
             self._space_requested.clear()
             try:
                 self.run_once()
-                if self._passes % _MEASURE_EVERY == 0:
+                if self._passes % _MEASURE_EVERY == 0 or self.usage is None:
                     self.measure_usage()
             except Exception:  # noqa: BLE001 - the thread must continue, or disks fill up
                 _log.exception("retention failed; the next pass tries again")
@@ -156,7 +163,11 @@ class Retention:
                 for storage in storages:
                     deleted += self._expire(storage, policy, now)
                 self._warn_of_clock(storages)
-            deleted += self._shrink(storages)
+            if (max_size := self.max_size) is not None:
+                deleted += self._shrink(storages, max_size)
+            else:
+                for disk, its_paths in self._disks(storages):
+                    deleted += self._shrink(its_paths, default_size_limit(disk.room_bytes))
             for storage in storages:
                 deleted += self._make_room(storage)
                 self._remember(storage)
@@ -169,25 +180,43 @@ class Retention:
         storages = [each for each in self._paths if each.lock >= 0 and not each.error]
         keeps = [rule.keep_us for rule in self._policy.cameras.values()] if self._policy else []
         since_us = self.now_us - min([DAY_US, self._options.keep_us, *keeps])
-        recent = [file for each in storages for file in each.files.written_since(since_us)]
+
+        def rate_of(paths: Sequence[PathRetention]) -> float:
+            recent = (file for each in paths for file in each.files.written_since(since_us))
+            return write_rate(recent, self._clock.wall_us())
+
         oldest = [name.oldest_us for each in storages if (name := each.files.oldest())]
-        free = dict(filter(None, map(self._spare_space, storages)))
+        disks = tuple(replace(e, bytes_per_s=rate_of(paths)) for e, paths in self._disks(storages))
         usage = StorageUsage(
             used_bytes=sum(each.files.total for each in storages),
-            free_bytes=sum(free.values()),
-            bytes_per_s=write_rate(recent, self._clock.wall_us()),
+            free_bytes=sum(each.free_bytes for each in disks),
+            bytes_per_s=rate_of(storages),
             oldest_us=min(oldest, default=None),
             longest_keep_us=max((each.files.longest_keep_us for each in storages), default=0),
             early=self._early,
+            disks=disks,
         )
         self.usage = usage if storages else None
         return self.usage
 
+    def _disks(self, storages: list[PathRetention]) -> list[tuple[DiskUsage, list[PathRetention]]]:
+        """The file systems that answer, each with its paths."""
+        spaces = [(space, each) for each in storages if (space := self._spare_space(each))]
+        free = dict(space for space, _ in spaces)
+        by_device = group_values((device, each) for (device, _), each in spaces)
+        used = {device: sum(e.files.total for e in paths) for device, paths in by_device.items()}
+        return [
+            (DiskUsage(device=device, used_bytes=used[device], free_bytes=free[device]), paths)
+            for device, paths in by_device.items()
+        ]
+
     def _spare_space(self, storage: PathRetention) -> tuple[int, int] | None:
         """The device of a path, as several may share one, and its free bytes above the reserve."""
 
-        def measure() -> tuple[int, int]:
+        def measure() -> tuple[int, int] | None:
             free, total = self._free(storage)
+            if not total:  # some FUSE mounts tell no size, which does not mean that they are full
+                return None
             return storage.path.stat().st_dev, max(0, free - self._reserve(total))
 
         return self._run_on_disk(storage, measure)
@@ -292,13 +321,13 @@ class Retention:
                 self._retention_clock.ahead_us // HOUR_US,
             )
 
-    def _shrink(self, storages: list[PathRetention]) -> list[Path]:
-        """Keep `max_size`. Files that wait for their copy may exceed it."""
+    def _shrink(self, storages: list[PathRetention], max_size: int) -> list[Path]:
+        """Keep a size limit. Files that wait for their copy may exceed it."""
         deleted: list[Path] = []
         while True:
             working = [storage for storage in storages if not storage.error]
             used_bytes = sum(storage.files.total for storage in working)
-            if used_bytes <= self.max_size:
+            if used_bytes <= max_size:
                 return deleted
             imported = [storage.files.imported for storage in working]
             if not self._options.has_store and (surplus := find_surplus(imported, used_bytes)):

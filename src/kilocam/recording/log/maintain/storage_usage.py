@@ -7,6 +7,33 @@ from kilocam.core import Span, merge_spans
 from kilocam.recording.log.file_names import FileName
 
 _MIN_MEASURED_US = 20_000_000
+_HEADROOM_SHARE = 0.2
+_MAX_HEADROOM_BYTES = 50_000_000_000
+
+
+def default_size_limit(room_bytes: int) -> int:
+    """The limit for a disk with this much footage and free space, unless a user sets one.
+
+    The rest is for the database and the system. It is a share of the room and not of the disk, so
+    a disk that is mostly used for other things still takes footage.
+    """
+    return room_bytes - min(int(room_bytes * _HEADROOM_SHARE), _MAX_HEADROOM_BYTES)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DiskUsage:
+    """The storage paths of one file system."""
+
+    device: int
+    used_bytes: int
+    free_bytes: int
+    """Without the reserve."""
+    bytes_per_s: float = 0.0
+
+    @property
+    def room_bytes(self) -> int:
+        """The space that footage could take."""
+        return self.used_bytes + self.free_bytes
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -34,6 +61,7 @@ class StorageUsage:
     longest_keep_us: int
     """The longest retention in the name of a file."""
     early: EarlyDeletions
+    disks: tuple[DiskUsage, ...] = ()
 
 
 def write_rate(files: Iterable[tuple[FileName, int]], now_us: int) -> float:

@@ -20,6 +20,7 @@ from kilocam.cameras.setup.csv_import import CsvImporter
 from kilocam.core import CameraKey
 from kilocam.events import CameraFaultStore
 from kilocam.events.retention.default_rule import DefaultRetention
+from kilocam.events.retention.folder_reports import FolderReport
 from kilocam.events.retention.preview import RetentionPreview
 from kilocam.events.retention.rule_changes import RetentionRules
 from kilocam.events.retention.storage_reports import StorageReport
@@ -43,6 +44,8 @@ def camera_endpoints(wiring: ApiWiring, health: CameraHealthMonitor) -> Sequence
     rules = RetentionRules(fleet, storage)
     preview = RetentionPreview(rules, stores.playback, health)
     reports = ReportReader(StorageReport, installation.data.run, shared)
+    folders = ReportReader(FolderReport, installation.data.run, shared)
+    defaults = DefaultRetention(fleet, storage, reports, preview, installation.footage)
     importer = CsvImporter(
         fleet=fleet,
         editor=cameras.editor,
@@ -56,12 +59,14 @@ def camera_endpoints(wiring: ApiWiring, health: CameraHealthMonitor) -> Sequence
     prober = PlayingProber(installation.data.certificate_pins)
     return (
         cameras,
-        CameraSetupEndpoints(fleet, prober, storage, installation.footage, wiring.networks),
+        CameraSetupEndpoints(
+            fleet, prober, storage, installation.footage, wiring.networks, defaults.default_limit
+        ),
         CameraDiscoveryEndpoints(fleet),
         TurnedAwayEndpoints(ViewStore(stores.database), stores.cameras),
         CameraCsvEndpoints(importer),
-        retention := RetentionEndpoints(rules, preview, reports, copies),
-        DefaultRetentionEndpoints(DefaultRetention(fleet, storage, reports, preview), retention),
+        retention := RetentionEndpoints(rules, preview, reports, copies, folders),
+        DefaultRetentionEndpoints(defaults, retention),
     )
 
 

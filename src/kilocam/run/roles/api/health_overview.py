@@ -13,6 +13,8 @@ from kilocam.core import Clock
 from kilocam.core.files import read_text_or_empty
 from kilocam.core.types.accelerators import DEVICES_FILE
 from kilocam.events.kinds.model_states import MachineModels
+from kilocam.events.retention.data_disk import DataDiskWatch
+from kilocam.events.retention.folder_reports import FolderReport
 from kilocam.events.retention.storage_reports import StorageReport, forget_reports
 from kilocam.events.retention.store_reports import StoreReport
 from kilocam.fleet import DocumentStore
@@ -42,6 +44,7 @@ def build_health(
     system = SystemChecks(
         storage=ReportReader(StorageReport, run_dir, shared),
         copies=ReportReader(StoreReport, run_dir, shared) if has_copies else None,
+        folders=ReportReader(FolderReport, run_dir, shared),
         database=stores.database,
         configured_outputs=installation.settings.stream,
         machines=machine_admin(installation, fleet.documents),
@@ -51,7 +54,13 @@ def build_health(
         devices=lambda: read_text_or_empty(run_dir / DEVICES_FILE),
     )
     cameras = CameraChecks(
-        fleet, notifying.health, stores.events, system.is_analysis_off, clock, efforts=efforts
+        fleet,
+        notifying.health,
+        stores.events,
+        system.is_analysis_off,
+        clock,
+        efforts=efforts,
+        data_disk=DataDiskWatch(installation.data, installation.machine_name if shared else ""),
     )
     failures = FailureChecks(
         lambda: asyncio.to_thread(read_failures, run_dir), system.machines, clock

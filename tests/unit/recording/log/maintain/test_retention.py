@@ -232,3 +232,11 @@ def test_failing_paths_do_not_stop_retention_of_others(
         retention.run_once()
     assert all(file.exists() for file in remaining)
     retention.release()
+
+
+def test_default_limit_leaves_a_fifth_of_the_disk_free(tmp_path: Path, put: Put) -> None:
+    files = [put(n, n + 1, size=100) for n in range(9)]
+    options = LogOptions(reserve=0, max_size=None)
+    retention = retention_of([tmp_path], FakeClock(START_US + 10 * S), options, SmallDisk(1000))
+    assert retention.run_once() == files[:1]
+    assert retention.run_once() == []

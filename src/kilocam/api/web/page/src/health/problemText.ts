@@ -35,5 +35,6 @@ export function repairOf(session: SessionOut, kind: string, camera: string): str
   if (!isOperator(session) || session.live_only) return "";
   const page = KINDS[kind]?.[2] ?? (camera && `settings/cameras?camera=${camera}`);
   const hasMachines = session.role === "admin" && !session.user && ownsInstallation(session);
+  if (page === "settings/store" && !session.manages_installation) return "#/settings/storage";
   return page === "settings/machines" && !hasMachines ? "" : page && `#/${page}`;
 }

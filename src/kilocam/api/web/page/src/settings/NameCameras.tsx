@@ -80,7 +80,8 @@ function KeepWithForecast({ bytesPerDay }: { bytesPerDay: number }) {
   const [typed, setTyped] = useState("");
   const days = daysOf(keepOf(typed) ?? usual);
   const needed = days < FOR_EVER_DAYS && bytesPerDay ? days * bytesPerDay + (space?.needed_bytes ?? 0) : 0;
-  const room = space && !space.has_object_store ? space.capacity_bytes : 0;
+  const store = space?.object_store_space;
+  const room = store ? store.stored_bytes + store.free_bytes : space && !space.has_object_store ? space.capacity_bytes : 0;
   const hint = [
     bytesPerDay && t("{0} a day", formatBytes(bytesPerDay)),
     usual && `${t("Default")}: ${inWords(usual)}`,

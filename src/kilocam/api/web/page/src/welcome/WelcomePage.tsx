@@ -77,7 +77,7 @@ export function WelcomePage({ step }: { step: string }) {
 }
 
 function StorageStep({ next, beside }: StepProps) {
-  return <DefaultRetention submit={t("Continue")} onSaved={() => location.assign(next)} beside={beside} />;
+  return <DefaultRetention submit={t("Continue")} onSaved={() => location.assign(next)} beside={beside} isFirstRun />;
 }
 
 function AccountStep({ next, beside }: StepProps) {

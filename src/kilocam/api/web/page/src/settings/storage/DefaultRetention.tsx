@@ -7,6 +7,7 @@ import { DefaultRetentionOut, Operations } from "../../operations";
 import { Field, Form, Trouble } from "../../ui/Form";
 import { Forecast } from "./Forecast";
 import { FromFile } from "../FromFile";
+import { OwnKeeps } from "./OwnKeeps";
 import { confirmDefaultLoss } from "../footageLoss";
 import { formatBytes } from "../../format";
 import { useLoad } from "../../ui/useLoad";
@@ -15,13 +16,22 @@ import "./storage.css";
 
 type Change = Operations["change_default_retention"][0];
 type Editing = { present: DefaultRetentionOut; edit: (more: Change) => void };
-type Given = { submit: string; onSaved: () => void; beside?: ComponentChildren };
+type Given = {
+  submit: string;
+  onSaved: () => void;
+  beside?: ComponentChildren;
+  /** The slider is meant for all cameras, also for imported ones with a time of their own. */
+  isFirstRun?: boolean;
+  /** Changes when the exceptions have changed. */
+  round?: number;
+};
 
 const STOPS = [1, 2, 3, 4, 5, 6, 7, 10, 14, 21, 30, 45, 60, 90, 180, 365, FOR_EVER_DAYS];
 const RENEW_MS = 3000;
 const SETTLE_MS = 80;
 
-function useForecast(change: Change) {
+/** `diskBytes` stands for a size limit that was cleared, as an address has no `null`. */
+function useForecast(change: Change, diskBytes?: number) {
   const [asked, setAsked] = useState(change);
   useEffect(() => {
     const timer = setTimeout(() => setAsked(change), SETTLE_MS);
@@ -29,18 +39,21 @@ function useForecast(change: Change) {
   }, [change]);
   // The second request needs no database.
   const load = () =>
-    api("forecast_default_retention", asked).catch((error: ApiError) =>
+    api("forecast_default_retention", asked.max_bytes === null ? { ...asked, max_bytes: diskBytes } : asked).catch((error: ApiError) =>
       error.status === 503 ? api("get_retention", {}) : Promise.reject(error),
     );
   return useLoad(load, [asked], RENEW_MS).data;
 }
 
-export function DefaultRetention({ submit, onSaved, beside }: Given) {
-  const { data, trouble } = useLoad(() => api("get_default_retention", {}));
+export function DefaultRetention({ submit, onSaved, beside, isFirstRun, round }: Given) {
+  const { data, trouble } = useLoad(() => api("get_default_retention", {}), [round]);
   const [saved, setSaved] = useState<DefaultRetentionOut>();
+  useEffect(() => setSaved(undefined), [data]);
   const [change, setChange] = useState<Change>({});
-  const [present, space] = [saved ?? data, useForecast(change)];
-  const forecast = space && <Forecast space={space} limit={change.max_bytes ?? present?.max_bytes} />;
+  const present = saved ?? data;
+  const space = useForecast(change, present?.disk_bytes);
+  const limit = change.max_bytes === undefined && !present?.follows_disks ? present?.max_bytes : change.max_bytes;
+  const forecast = space && <Forecast space={space} limit={limit ?? 0} />;
   if (!present?.may_change)
     return (
       <div class="form">
@@ -55,6 +68,8 @@ export function DefaultRetention({ submit, onSaved, beside }: Given) {
       </div>
     );
   const edit = (more: Change) => setChange((before) => ({ ...before, ...more }));
+  const isForAll = !!isFirstRun && present.own_keeps.some((each) => !each.in_settings);
+  const slide = (more: Change) => edit(isForAll ? { for_all_cameras: change.for_all_cameras ?? true, ...more } : more);
   const save = async () => {
     if (Object.keys(change).length) {
       await confirmDefaultLoss(change);
@@ -65,7 +80,12 @@ export function DefaultRetention({ submit, onSaved, beside }: Given) {
   };
   return (
     <Form {...{ submit, beside }} onSubmit={save}>
-      <KeepSlider {...{ present, edit }} keep={change.keep ?? present.rule.keep!} />
+      <KeepSlider present={present} edit={slide} keep={change.keep ?? present.rule.keep!} />
+      <OwnKeeps
+        own={present.own_keeps}
+        isForAll={!!change.for_all_cameras}
+        onChoice={(for_all_cameras) => edit({ for_all_cameras })}
+      />
       {forecast}
       <MoreValues {...{ present, edit }} />
     </Form>
@@ -97,7 +117,7 @@ function KeepSlider({ present, edit, keep }: Editing & { keep: string }) {
 }
 
 function MoreValues({ present, edit }: Editing) {
-  const { rule, in_settings, max_bytes, machines_with_limit: machines } = present;
+  const { rule, in_settings, max_bytes, follows_disks, disk_bytes, machines_with_limit: machines } = present;
   const fixed = (label: string, value: string, key: string) => (
     <div class="row-text" key={key}>
       <b>{label}</b>
@@ -118,9 +138,9 @@ function MoreValues({ present, edit }: Editing) {
             type="number"
             step="any"
             min={0.001}
-            required
-            initial={String(max_bytes / 1e9)}
-            onValue={(text) => edit({ max_bytes: Math.round(Number(text) * 1e9) })}
+            placeholder={t("Follows the disks: {0}", formatBytes(disk_bytes))}
+            initial={follows_disks ? "" : String(max_bytes / 1e9)}
+            onValue={(text) => edit({ max_bytes: text ? Math.round(Number(text) * 1e9) : null })}
             hint={
               machines.length
                 ? t("These machines follow their own settings file: {0}", machines.join(", "))

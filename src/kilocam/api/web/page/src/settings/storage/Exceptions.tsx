@@ -14,12 +14,13 @@ import { useShared } from "../../session";
 import { t } from "../../i18n";
 
 /** `round` changes with the default, from which exceptions take the values that they leave open. */
-export function Exceptions({ round }: { round: number }) {
+export function Exceptions({ round, onChanged }: { round: number; onChanged: () => void }) {
   const { cameras, reloadCameras } = useShared();
   const rules = useLoad(() => api("list_retention_rules", {}), [round]);
   const changed = () => {
     rules.reload();
     reloadCameras();
+    onChanged();
   };
   const items = rules.data?.items ?? [];
   const edit = (title: string, item?: RetentionRuleOut) =>
