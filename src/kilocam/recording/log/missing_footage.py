@@ -3,11 +3,12 @@
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from datetime import UTC, datetime
 from functools import partial
 from itertools import islice
 from pathlib import Path
 
-from kilocam.core import format_time
+from kilocam.core import SECOND_US
 from kilocam.recording.log.disk_identity import DiskIdentities
 from kilocam.recording.log.disk_timeout import TimeoutExecutor
 from kilocam.recording.log.errors import DiskMissing
@@ -49,7 +50,7 @@ class MissingFootage:
         if self.away:
             return self.away
         if self.vanished_us is not None:
-            time = f"from before {format_time(self.vanished_us)}" if self.vanished_us else "in it"
+            time = f"from before {_minute(self.vanished_us)}" if self.vanished_us else "in it"
             return (
                 f"storage path {self.path}: the folder was deleted, renamed or emptied, or its "
                 f"disk was replaced, so the footage {time} is gone; if you still have it, move "
@@ -59,9 +60,13 @@ class MissingFootage:
         files = "1 file was" if len(self.files) == 1 else f"{len(self.files)} files were"
         return (
             f"storage path {self.path}: {files} removed, and not by Kilocam, with footage between "
-            f"{format_time(min(firsts))} and {format_time(max(lasts))}; `kilocam verify` lists "
+            f"{_minute(min(firsts))} and {_minute(max(lasts))}; `kilocam verify` lists "
             "what is missing"
         )
+
+
+def _minute(moment_us: int) -> str:
+    return f"{datetime.fromtimestamp(moment_us // SECOND_US, UTC):%Y-%m-%d %H:%M} UTC"
 
 
 def recorded_time(name: FileName) -> tuple[int, int]:
