@@ -34,6 +34,7 @@ from kilocam.run.installation.last_time import find_clock_shift, store_time_regu
 from kilocam.run.installation.local_assignments import LocalAssignments
 from kilocam.run.installation.machine_identity import log_names, prepare_to_join
 from kilocam.run.installation.onvif_demand import OnvifDemand
+from kilocam.run.installation.removed_cameras import list_recordable_cameras
 from kilocam.run.installation.settings_follower import follow_settings
 from kilocam.run.supervisor.child_spec import ChildScaling, ChildSpec, ChildTimeouts, RoleChild
 from kilocam.run.supervisor.logging_setup import output_line, set_up_logging
@@ -312,7 +313,8 @@ class Startup:
         cameras = {camera.key: camera for camera in files.read()}
         if not self._installation.is_shared:
             cameras = {key: camera for key, camera in cameras.items() if not camera.declared}
-            declared = [declared_camera(each, settings.storage.keep) for each in settings.camera]
+            recordable = list_recordable_cameras(self._installation)
+            declared = [declared_camera(each, settings.storage.keep) for each in recordable]
             cameras |= {camera.key: camera for camera in declared}
         files.write(list(cameras.values()), rebalance=True)
 

@@ -51,13 +51,10 @@ async def load_mutes(documents: DocumentStore, tenant: str) -> Mutes:
     return Mutes({each.id: each for each in await documents.list(tenant, _MutedCamera)})
 
 
-async def load_muted_cameras(
-    documents: DocumentStore, tenant: str, at_us: int | None = None
-) -> dict[str, int]:
-    """The end of each mute that lasts beyond a time or now, by camera; also of removed cameras."""
-    at_us = now_us() if at_us is None else at_us
+async def load_muted_cameras(documents: DocumentStore, tenant: str) -> dict[str, int]:
+    """The end of each present mute, by camera; also of removed cameras."""
     mutes = await documents.list(tenant, _MutedCamera)
-    return {each.id: each.until_us for each in mutes if each.until_us > at_us}
+    return {each.id: each.until_us for each in mutes if each.until_us > now_us()}
 
 
 async def set_muted(

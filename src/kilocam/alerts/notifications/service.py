@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from kilocam.alerts.abilities import AbilityReader
 from kilocam.alerts.match import Watches
 from kilocam.alerts.notifications.inbox import Inbox, RuleMatch
-from kilocam.alerts.notifications.muted_cameras import load_muted_cameras
+from kilocam.alerts.notifications.muted_cameras import load_mutes
 from kilocam.alerts.notifications.problems.notifier import ProblemNotifier
 from kilocam.alerts.notifications.rules import (
     Occurrence,
@@ -220,13 +220,13 @@ class NotificationService:
         oldest_us = self.clock.wall_us() - MAX_AGE_US
         if not (recent := [(rule, each) for rule, each in matches if each.at_us > oldest_us]):
             return
-        muted = await load_muted_cameras(self.documents, tenant, oldest_us)
+        mutes = await load_mutes(self.documents, tenant)
         presence = await self.documents.get_or(tenant, Presence())
         by_user = group_values(
             (rule.user, (rule, each))
             for rule, each in recent
             if rule.is_active(each.at_us, presence, is_state=each.is_state)
-            and each.at_us >= muted.get(each.camera, 0)
+            and not mutes.silences(each.camera, each.at_us)
         )
         allowed: list[RuleMatch] = []
         for user_id, own in by_user.items():

@@ -73,7 +73,7 @@ class OutputRunner:
         self._clock = clock
         self._events = EventQueries(database)
         self._fleet = Fleet(database, machine.keyring)
-        self._audit_log = AuditLog(database)
+        self._audit_log = AuditLog(database, machine.data.audit_spool)
         allowed = machine.settings.security.tenant_networks
         self._networks = TenantNetworks(allowed, self._fleet.camera_hosts)
         self._tasks: dict[tuple[str, StoredOutput], asyncio.Task[None]] = {}

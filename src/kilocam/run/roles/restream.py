@@ -35,7 +35,8 @@ async def main(child: RoleProcess) -> None:
                 installation.shards, installation.database_secrets, limits=PoolLimits(connections=3)
             )
         )
-        fleet, audit_log = Fleet(database, installation.keyring), AuditLog(database)
+        fleet = Fleet(database, installation.keyring)
+        audit_log = AuditLog(database, data.audit_spool)
         statuses = CameraStatusReader(data.run, watch_machines(installation))
         service = RestreamService(
             RestreamAccess(fleet, audit_log, statuses.figures, data.masks),

@@ -151,6 +151,7 @@ def _tasks_of_each_process(
     return {
         "reading masks": partial(stores.masks.run, partial(_load_masks, fleet)),
         "reading users": stores.users.run,
+        "asking the sign-in provider about users": application.provider.run,
         "following revoked tokens": TokenRevoker(fleet.tokens, stores.sessions).run,
         "receiving reports of ONVIF devices": partial(receive_device_reports, bus, server.devices),
         "receiving reports of the analysis": partial(receive_effort_reports, bus, server.efforts),

@@ -117,7 +117,7 @@ async def open_stores(
         CameraStatusReader(installation.data.run, watch_machines(installation))
     )
     feed = await stack.enter_async_context(ChangeFeed(events, changes))
-    audit_log = AuditLog(database)
+    audit_log = AuditLog(database, installation.data.audit_spool)
     stack.push_async_callback(audit_log.close)
     streams = StreamReports(archive)
     chooser = StreamChooser(statuses, playback, streams)

@@ -50,6 +50,7 @@ from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installati
 from kilocam.run.installation.local_assignments import LocalAssignments
 from kilocam.run.installation.machine_erasures import erasure_copy
 from kilocam.run.installation.message_schemas import create_bus
+from kilocam.run.installation.removed_cameras import list_recordable_cameras, store_removed_cameras
 from kilocam.run.roles.control.shard_work import ShardWork
 from kilocam.run.roles.control.tenant_operations import run_tenant_operations
 from kilocam.run.supervisor.role_process import RoleProcess
@@ -313,13 +314,17 @@ class _ControlLoop:
                 paused=True,
                 keep_us=keep_us or settings.storage.keep,
                 own_keep=keep_us is not None,
+                hosts=place.hosts if (place := found.paused_places.get(key)) else (),
+                restricted=place is not None and place.restricted,
             )
             for key, keep_us in found.paused
         ]
+        removed = await self._cameras.removed_addresses()
+        await asyncio.to_thread(store_removed_cameras, self._installation.data, removed)
         unstored = declared - {each.key for each in (*cameras, *paused)}
         cameras += [
             declared_camera(each, settings.storage.keep)
-            for each in settings.camera
+            for each in await asyncio.to_thread(list_recordable_cameras, self._installation)
             if each.tenant in self._cameras.postponed
             and CameraKey(each.tenant, each.id) in unstored
         ]

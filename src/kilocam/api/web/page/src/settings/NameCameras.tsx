@@ -2,6 +2,7 @@
 import { useRef, useState } from "preact/hooks";
 import { ApiError, api } from "../api";
 import { GroupsField, KeepField, NEW_OPTIONS, OptionFields, keepOf, optionsOf } from "./CameraFields";
+import { SameCameraField, sameCameraOf, useRemovedCameras } from "./SameCamera";
 import { announce } from "../ui/Dialog";
 import { Field, Form, Values } from "../ui/Form";
 import { FOR_EVER_DAYS, daysOf, inWords } from "./storage/durations";
@@ -105,6 +106,7 @@ type Props = { cameras: NewCamera[]; site: string; failures?: string[] };
 export function NameCameras({ cameras, site, failures = [] }: Props) {
   const { reloadCameras } = useShared();
   const added = useRef(new Map<number, { id: string; name: string }>()).current; // survives a refusal
+  const removed = useRemovedCameras(site);
   const single = cameras.length === 1;
   const fieldOf = (n: number) => (single ? "name" : `name-${n}`);
   const streamsOf = ({ found }: NewCamera) => ({
@@ -118,6 +120,7 @@ export function NameCameras({ cameras, site, failures = [] }: Props) {
       ...camera.address,
       ...streamsOf(camera),
       ...optionsOf(values),
+      ...sameCameraOf(values, n, site),
       site,
       name: values.text(fieldOf(n)),
       groups: values.list("groups"),
@@ -156,6 +159,7 @@ export function NameCameras({ cameras, site, failures = [] }: Props) {
             initial={name}
             required
           />
+          <SameCameraField removed={removed} n={n} />
         </>
       ))}
       <GroupsField />
