@@ -57,6 +57,7 @@ from kilocam.media.codecs import gstreamer_process
 from kilocam.media.codecs.gstreamer_process import INSTALL_COMMAND
 from kilocam.media.codecs.hwaccel import DeviceTrial, try_devices
 from kilocam.recording.log import DiskIdentities
+from kilocam.recording.log.folder_trial import try_folder
 from kilocam.run.installation.installation import Installation
 from kilocam.run.supervisor.status import running_supervisor
 
@@ -184,6 +185,7 @@ def _disk(path: Path, marks: DiskIdentities) -> CheckResult:
     block = os.urandom(1 << 20)
     probe = place / f".kilocam-doctor-{os.getpid()}"
     try:
+        try_folder(place)
         with probe.open("wb") as file:
             began = time.monotonic()
             for _ in range(_WRITE_TEST_MB):

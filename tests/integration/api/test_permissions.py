@@ -57,6 +57,7 @@ TABLE = [
     (OPERATORS, None, "analyse_windows discover_cameras find_streams preview_retention"),
     (OPERATORS, None, "get_retention list_retention_rules change_retention_rule"),
     (OPERATORS, None, "get_default_retention forecast_default_retention"),
+    ({"admin"}, None, "accept_missing_footage"),
     ({"admin"}, None, """preview_default_retention change_default_retention list_outputs add_output
         change_output remove_output resend_dead_letters"""),
     (OPERATORS, None, """list_plate_lists get_plate_list put_plate_list import_plates

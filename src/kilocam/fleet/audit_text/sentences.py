@@ -137,6 +137,7 @@ SENTENCES = {
     "change_retention_rule": translatable("{who} changed how long footage is kept."),
     "preview_retention": translatable("{who} checked what another retention would delete."),
     "preview_default_retention": translatable("{who} checked what another retention would delete."),
+    "accept_missing_footage": translatable("{who} accepted the loss of missing footage."),
     "change_default_retention": translatable(
         "{who} changed the default retention or the size limit."
     ),
