@@ -557,7 +557,7 @@ class ClientOperations:
 
     @operation("PUT", "/v1/layouts/{id}/plan")
     def put_plan(self, *, id: str, body: bytes) -> None:
-        """Set the site plan of a layout (PNG or JPEG, up to 2 MiB)."""
+        """Set the site plan of a layout (PNG or JPEG, up to 2 MiB and 25 million pixels)."""
 
     @operation("GET", "/v1/layouts/{id}/plan")
     def get_plan(self, *, id: str) -> bytes:
@@ -1605,6 +1605,7 @@ class ClientOperations:
         before_event: str | None = ...,
         after_event: str | None = ...,
         max_bytes: int | None = ...,
+        for_all_cameras: bool = ...,
     ) -> schemas.DefaultRetentionOut:
         """Change the default retention or the size limit, also for stored footage."""
 
@@ -1618,6 +1619,7 @@ class ClientOperations:
         before_event: str | None = ...,
         after_event: str | None = ...,
         max_bytes: int | None = ...,
+        for_all_cameras: bool = ...,
     ) -> schemas.RetentionOut:
         """Get how many days would fit with another default or size limit."""
 
@@ -1631,8 +1633,13 @@ class ClientOperations:
         before_event: str | None = ...,
         after_event: str | None = ...,
         max_bytes: int | None = ...,
+        for_all_cameras: bool = ...,
     ) -> schemas.DefaultLossOut:
         """Get how much stored footage another default or size limit would delete."""
+
+    @operation("POST", "/v1/retention/missing-footage/accept")
+    def accept_missing_footage(self) -> schemas.Nothing:
+        """Stop reporting the footage that is missing from the disks now."""
 
     @operation("GET", "/v1/retention")
     def get_retention(self) -> schemas.RetentionOut:

@@ -1616,12 +1616,18 @@ class RetentionDurations(TypedDict):
     after_event: NotRequired[str | None]
 
 
+OwnKeepOut = TypedDict("OwnKeepOut", {"camera": str, "keep": str, "in_settings": bool})
+
+
 class DefaultRetentionOut(TypedDict):
     rule: RetentionDurations
     max_bytes: int
     in_settings: list[str]
     machines_with_limit: list[str]
     may_change: bool
+    follows_disks: bool
+    disk_bytes: int
+    own_keeps: list[OwnKeepOut]
 
 
 class MachineForecastOut(TypedDict):
@@ -1634,6 +1640,14 @@ class MachineForecastOut(TypedDict):
     warnings: list[str]
     problems: list[str]
     machine: str
+
+
+class StoreSpaceOut(TypedDict):
+    name: str
+    stored_bytes: int
+    free_bytes: int
+    days_that_fit: float | None
+    is_short: bool
 
 
 class RetentionOut(TypedDict):
@@ -1649,12 +1663,15 @@ class RetentionOut(TypedDict):
     has_object_store: bool
     object_store: str
     object_store_problems: list[str]
+    object_store_space: StoreSpaceOut | None
+    missing_footage: list[str]
 
 
 class DefaultLossOut(FootageLossOut):
     over_limit_bytes: int
 
 
+Nothing = TypedDict("Nothing", {})
 RetentionRuleOut = TypedDict(
     "RetentionRuleOut",
     {"camera": str, "group": str, "own": RetentionDurations, "rule": RetentionDurations},

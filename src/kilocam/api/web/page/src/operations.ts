@@ -239,10 +239,13 @@ export type StateDoubtOut = { at: string; guess: string; };
 export type StatePastOut = { progress: number | null; problem: string; };
 export type StateExamplesOut = { examples: Array<StateExampleOut>; tested: number; right: number; uses_words: boolean; doubts: Array<StateDoubtOut>; missing_model: string; past: StatePastOut; };
 export type RetentionDurations = { keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; };
-export type DefaultRetentionOut = { rule: RetentionDurations; max_bytes: number; in_settings: Array<string>; machines_with_limit: Array<string>; may_change: boolean; };
+export type OwnKeepOut = { camera: string; keep: string; in_settings: boolean; };
+export type DefaultRetentionOut = { rule: RetentionDurations; max_bytes: number; in_settings: Array<string>; machines_with_limit: Array<string>; may_change: boolean; follows_disks: boolean; disk_bytes: number; own_keeps: Array<OwnKeepOut>; };
 export type MachineForecastOut = { used_bytes: number; capacity_bytes: number; bytes_per_day: number; needed_bytes: number; promised_days: number; days_that_fit: number | null; warnings: Array<string>; problems: Array<string>; machine: string; };
-export type RetentionOut = { used_bytes: number; capacity_bytes: number; bytes_per_day: number; needed_bytes: number; promised_days: number; days_that_fit: number | null; warnings: Array<string>; problems: Array<string>; machines: Array<MachineForecastOut>; has_object_store: boolean; object_store: string; object_store_problems: Array<string>; };
+export type StoreSpaceOut = { name: string; stored_bytes: number; free_bytes: number; days_that_fit: number | null; is_short: boolean; };
+export type RetentionOut = { used_bytes: number; capacity_bytes: number; bytes_per_day: number; needed_bytes: number; promised_days: number; days_that_fit: number | null; warnings: Array<string>; problems: Array<string>; machines: Array<MachineForecastOut>; has_object_store: boolean; object_store: string; object_store_problems: Array<string>; object_store_space: StoreSpaceOut | null; missing_footage: Array<string>; };
 export type DefaultLossOut = { cameras: number; deleted_s: number; thinned_s: number; about_bytes: number; is_upper_bound: boolean; text: string; over_limit_bytes: number; };
+export type Nothing = { };
 export type RetentionRuleOut = { camera: string; group: string; own: RetentionDurations; rule: RetentionDurations; };
 export type RetentionRuleList = { items: Array<RetentionRuleOut>; next_cursor?: null; default: RetentionDurations; };
 export type PlannedChange = { keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; camera?: string; group?: string; groups?: Array<string> | null; };
@@ -482,9 +485,10 @@ export type Operations = {
   remove_state_example: [{ id: string; box_id: string; at: string; }, null];
   evaluate_state_box: [{ id: string; box_id: string; from?: string | null; to?: string | null; }, StatePastOut];
   get_default_retention: [{ }, DefaultRetentionOut];
-  change_default_retention: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; max_bytes?: number | null; }, DefaultRetentionOut];
-  forecast_default_retention: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; max_bytes?: number | null; }, RetentionOut];
-  preview_default_retention: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; max_bytes?: number | null; }, DefaultLossOut];
+  change_default_retention: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; max_bytes?: number | null; for_all_cameras?: boolean; }, DefaultRetentionOut];
+  forecast_default_retention: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; max_bytes?: number | null; for_all_cameras?: boolean; }, RetentionOut];
+  preview_default_retention: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; max_bytes?: number | null; for_all_cameras?: boolean; }, DefaultLossOut];
+  accept_missing_footage: [{ }, Nothing];
   get_retention: [{ }, RetentionOut];
   list_retention_rules: [{ }, RetentionRuleList];
   change_retention_rule: [{ keep?: string | null; keep_events?: string | null; keep_key_frames?: string | null; before_event?: string | null; after_event?: string | null; camera?: string; group?: string; }, RetentionRuleOut];
@@ -732,6 +736,7 @@ export const ROUTES = {
   change_default_retention: ["PATCH", "/v1/retention/default"],
   forecast_default_retention: ["GET", "/v1/retention/default/forecast"],
   preview_default_retention: ["POST", "/v1/retention/default/preview"],
+  accept_missing_footage: ["POST", "/v1/retention/missing-footage/accept"],
   get_retention: ["GET", "/v1/retention"],
   list_retention_rules: ["GET", "/v1/retention/rules"],
   change_retention_rule: ["PATCH", "/v1/retention/rules"],
