@@ -85,7 +85,13 @@ class AssignedCamera:
         from kilocam.cameras.ingest import CameraSpec  # the supervisor starts sooner without it
 
         url = self.detect_url if self.detect_url and self.options.record == "sub" else self.url
-        return CameraSpec(tenant=self.tenant, camera=self.camera, url=url, transport=self.transport)
+        return CameraSpec(
+            tenant=self.tenant,
+            camera=self.camera,
+            url=url,
+            transport=self.transport,
+            rotation=self.options.rotation,
+        )
 
     @property
     def has_two_streams(self) -> bool:
