@@ -35,6 +35,17 @@ def test_variables_are_read_as_people_write_them():
     assert parse_variables(text) == {"A": "x #1", "B": "y z", "D": ""}
 
 
+def test_variables_are_read_from_secrets_in_yaml():
+    text = "---\nA: 0123 # door\n'B': 'it''s #1'\nC: a=b\nD: [\n  - E=x: y\n"
+    assert parse_variables(text) == {"A": "0123", "B": "it's #1", "C": "a=b", "E": "x: y"}
+
+
+@pytest.mark.parametrize("value", ["[" * 500, f"[{'1,' * 125_000}]"], ids=["deep", "long"])
+def test_deep_or_long_lists_are_refused_before_they_are_built(value):
+    with pytest.raises(ConfigError, match="too long a list"):
+        convert(top=f"mqtt: {value}")
+
+
 def test_yaml_and_json_give_streams_zones_and_what_is_left_out():
     (door, _), left_out = converted = convert_settings(SAMPLE, VARIABLES)
     assert door.fields == {
@@ -109,7 +120,10 @@ def test_object_masks_become_ignored_areas():
         ("record: {retain_days: 5}, clips: {enabled: true, retain: {default: 7}}", (5, 7)),
         ("record: {retain: {days: 4}, events: {retain: {default: 2}}}", (4, 0)),
         ("record: {events: {retain: {default: 2, objects: {dog: 20}}}}", (1, 20)),
-        ("record: {retain: {days: 14, mode: motion}}", (1, 14)),
+        ("record: {retain: {days: 14, mode: motion}}", (14, 0)),
+        ("record: {retain: {days: 3, mode: active_objects}}", (3, 10)),
+        ("record: {continuous: {days: 2}, motion: {days: 7}}", (7, 10)),
+        ("record: {events: {retain: {default: 2}}, detections: {retain: {days: 30}}}", (1, 30)),
         ("record: {continuous: {days: 0.5}, alerts: {retain: {days: 3}}}", (0.5, 10)),
     ],
 )
@@ -153,7 +167,17 @@ def test_doubtful_zone_is_named_and_left_out(corners):
     assert "zone lawn is left out" in str(camera.notes)
 
 
-@pytest.mark.parametrize("data", [b"", b"- a", b"a: 'hidden\nb: [", b"a: !secret hidden", b"\xe4"])
+@pytest.mark.parametrize(
+    "data",
+    [
+        b"",
+        pytest.param(b"a: " + b"[" * 200_000, id="nested"),
+        b"- a",
+        b"a: 'hidden\nb: [",
+        b"a: !secret hidden",
+        b"\xe4",
+    ],
+)
 def test_broken_file_is_refused_without_a_quotation(data):
     with pytest.raises(ConfigError) as raised:
         convert_settings(data, {})

@@ -1,9 +1,18 @@
 """Finds the addresses of a camera itself, behind variables and go2rtc's restreams."""
 
 import re
-from collections.abc import Mapping
+import shlex
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from itertools import pairwise
 from urllib.parse import quote, unquote, urlsplit
 
+from kilocam.cameras.setup.frigate.filters import (
+    VideoFilter,
+    filters_in_arguments,
+    filters_in_go2rtc,
+    split_arguments,
+)
 from kilocam.cameras.setup.frigate.settings_file import Setting
 from kilocam.core import REMOTE_SCHEMES, ConfigError, is_loopback, url_scheme
 from kilocam.fleet import InvalidField, check_camera_url
@@ -17,7 +26,9 @@ _UNFILLED = re.compile(r"[{}<>$]|%7[BD]")
 _PASSWORD = re.compile(r"^(\w+://[\w-]+:)(\S+)@")
 _RESTREAM = re.compile(r"rtsp://(?:.*@)?([^/]+):(\d+)/([^?#]+)")
 _OPTIONS = re.compile(r"#[^@]*$")
+_FFMPEG_COMMAND = re.compile(r"exec: ?\S*ffmpeg ")
 _ONVIF_PORT = 8000
+_INPUT_ARGUMENTS = ("global_args", "hwaccel_args", "input_args")
 
 
 class FrigateAddresses:
@@ -27,6 +38,7 @@ class FrigateAddresses:
         self._own = top["environment_vars"].items()
         self._environment = environment
         self._streams = top["go2rtc"]["streams"].items()
+        self._templates = top["go2rtc"]["ffmpeg"]
         self._port = top["go2rtc"]["rtsp"]["listen"].text().rpartition(":")[2] or "8554"
 
     def of_camera(self, camera: Setting, notes: list[str]) -> dict[str, str]:
@@ -37,10 +49,10 @@ class FrigateAddresses:
         paths = {role: each["path"] for each in inputs for role in each["roles"].texts()}
         mains = (paths[role] for role in ("record", "clips", "detect") if role in paths)
         main = next(mains, next(iter(inputs))["path"])
-        url = sub = self._stream(main, notes)
+        url = sub = self._stream(main, notes)[0]
         sub_path = paths.get("record_sub") or paths.get("detect") or main
         try:
-            sub = self._stream(sub_path, notes)
+            sub = self._stream(sub_path, notes)[0]
         except _NoCameraStream as error:
             notes.append(f"the sub stream is left out: {error}")
         return {
@@ -50,17 +62,31 @@ class FrigateAddresses:
             "onvif_url": self._onvif_url(camera["onvif"], url, notes),
         }
 
-    def _stream(self, path: Setting, notes: list[str]) -> str:
+    def filters(self, camera: Setting, role: str) -> tuple[str, list[VideoFilter]]:
+        """The address of the input with a role, and all filters on the way from there."""
+        url, filters, ffmpeg = "", list[VideoFilter](), camera["ffmpeg"]
+        with suppress(ConfigError):  # `of_camera` names it
+            inputs = ffmpeg["inputs"].items().values()
+            with_role = [each for each in inputs if role in each["roles"].texts()]
+            for each in (with_role or [*inputs])[:1]:
+                url, filters = self._stream(each["path"], [])
+                shared = (each[name].over(ffmpeg[name]) for name in _INPUT_ARGUMENTS)
+                filters += _filters_of([*shared, ffmpeg["output_args"][role]])
+        return url, filters
+
+    def _stream(self, path: Setting, notes: list[str]) -> tuple[str, list[VideoFilter]]:
+        """The address, and the filters that go2rtc applies."""
         url = self._fill(path.text())
         if "://*:*@" in url or "user=*&password=*" in url:
             raise ConfigError("Frigate's API has hidden the login: import config.yml itself")
         # Frigate encodes the passwords of inputs itself, but not those for go2rtc.
         url = _PASSWORD.sub(lambda found: f"{found[1]}{quote(found[2], safe='')}@", url)
-        visited = set[str]()
+        visited, filters = set[str](), list[VideoFilter]()
         while (name := self._restream_name(url)) and name not in visited:
             visited.add(name)
             path = self._streams[name]
-            url = self._source(path, notes)
+            url, earlier = self._source(path)
+            filters = earlier + filters
         if name or url_scheme(url) not in REMOTE_SCHEMES:
             raise _NoCameraStream(f"{path} is no stream that Kilocam reads: write an RTSP address")
         try:
@@ -75,7 +101,7 @@ class FrigateAddresses:
             notes.append("its stream comes from a program beside Frigate: check the address")
         if url_scheme(url) not in ("rtsp", "rtsps"):
             notes.append("its stream is not RTSP, and may need GStreamer: check that it plays")
-        return url
+        return url, filters
 
     def _restream_name(self, url: str) -> str:
         if (found := _RESTREAM.match(url)) is None:
@@ -84,17 +110,22 @@ class FrigateAddresses:
         if port != self._port or name not in self._streams:
             return ""
         # Another bridge on this port may call its stream as go2rtc does.
-        is_source = f"{host}:{port}/" in self._source(self._streams[name], [])
+        is_source = f"{host}:{port}/" in self._source(self._streams[name])[0]
         return "" if is_source and not is_loopback(host) else name
 
-    def _source(self, stream: Setting, notes: list[str]) -> str:
+    def _source(self, stream: Setting) -> tuple[str, list[VideoFilter]]:
         """The first source that Kilocam reads; further ones add sound or a back channel."""
         sources = [each.removeprefix("ffmpeg:") for each in stream.texts()]
-        known = [e for e in sources if e[:1] in "{$" or url_scheme(e) in {*REMOTE_SCHEMES, "rtspx"}]
+        known = [each for each in sources if _may_be_readable(each)]
         source = self._fill(next(iter(known or sources), "")).removeprefix("ffmpeg:")
-        if re.search("#(video=(?!copy)|rotate=|width=|height=|raw=)", source):
-            notes.append(f"{stream} converts the picture, and Kilocam does not: check the zones")
-        return re.sub("^rtspx:", "rtsps:", _OPTIONS.sub("", source))
+        url = _OPTIONS.sub("", source)
+        if _FFMPEG_COMMAND.match(url):
+            inputs = [value for name, value in pairwise(split_arguments(url)) if name == "-i"]
+            return inputs[0] if len(inputs) == 1 else url, filters_in_arguments(url)
+        options = source.removeprefix(url)
+        templates = self._templates.items() if options else {}
+        used = {name: each.text() for name, each in templates.items() if f"={name}" in options}
+        return re.sub("^rtspx:", "rtsps:", url), filters_in_go2rtc(options, used)
 
     def _onvif_url(self, onvif: Setting, url: str, notes: list[str]) -> str:
         scheme, _, host = self._fill(onvif["host"].text()).lower().rpartition("://")
@@ -135,6 +166,27 @@ class FrigateAddresses:
         own = [self._own[name].text()] if name in self._own else []
         values = (*own, self._environment.get(name), default)
         return next((e for e in values if e is not None and not _PLACEHOLDER.fullmatch(e)), None)
+
+
+def _may_be_readable(source: str) -> bool:
+    return source[:1] in "{$" or url_scheme(source) in {*REMOTE_SCHEMES, "rtspx"}
+
+
+def _filters_of(arguments: Sequence[Setting]) -> list[VideoFilter]:
+    """Arguments without filters stay on the list of what is left out."""
+    texts = []
+    for each in arguments:
+        value = each.effective.value
+        words = (
+            [str(e) for e in value if isinstance(e, str | float | int)]
+            if isinstance(value, list)
+            else []
+        )
+        text = value if isinstance(value, str) else shlex.join(words)
+        if filters_in_arguments(text):
+            each.mark_used()
+            texts.append(text)
+    return filters_in_arguments(" ".join(texts))
 
 
 class _NoCameraStream(ConfigError):

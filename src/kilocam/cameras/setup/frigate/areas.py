@@ -7,11 +7,13 @@ picture, to which alerts can be limited.
 
 from collections.abc import Sequence
 from itertools import product
+from typing import cast
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from kilocam.cameras.setup.frigate.picture_changes import PictureChange
 from kilocam.cameras.setup.frigate.settings_file import Setting
 from kilocam.core import ConfigError
 from kilocam.core.types.camera_rules import MAX_SECONDS, parse_rule
@@ -23,6 +25,10 @@ Rules = dict[str, dict[str, object]]
 """Bodies of `put_rule` by name."""
 _Polygon = list[Point]
 _UNMASKED = "unmasked"
+_UNKNOWN_PART = (
+    "the place of Frigate's picture depends on the size of the stream: begin its filters with "
+    "scale=WIDTH:HEIGHT of that stream, and import the file again"
+)
 _GRID = 1000
 _MAX_OVERHANG = 0.05
 """Corners that are drawn this far outside the picture mean its border."""
@@ -42,7 +48,7 @@ def _tracked(classes: Sequence[str]) -> Sequence[str]:
 
 
 def convert_filters(
-    camera: Setting, classes: Sequence[str], notes: list[str]
+    camera: Setting, classes: Sequence[str], picture: PictureChange, notes: list[str]
 ) -> dict[str, dict[str, float]]:
     """The fields `min_score` and `min_area`, as far as the file sets them.
 
@@ -53,10 +59,18 @@ def convert_filters(
     for label, name in product(_tracked(classes), ("min_score", "min_area")):
         try:
             if limit := _read_limit(camera, label, name):
+                if name == "min_area":
+                    limit = float(f"{limit * _seen_share(picture):.3g}")
                 fields.setdefault(name, {})[label] = limit
         except ConfigError as error:
             notes.append(f"{name} of {label} is left out: {error}")
     return fields
+
+
+def _seen_share(picture: PictureChange) -> float:
+    if picture.to_stream is None:
+        raise ConfigError(_UNKNOWN_PART)
+    return abs(float(np.linalg.det(picture.to_stream)))
 
 
 def _read_limit(camera: Setting, label: str, name: str) -> float:
@@ -79,6 +93,24 @@ def _detect_size(camera: Setting, what: str) -> list[float]:
             "drawn for"
         )
     return size
+
+
+def place_rules(rules: Rules, picture: PictureChange, notes: list[str]) -> Rules:
+    """Move rules from Frigate's picture to the camera's whole, upright picture."""
+    if picture.to_stream is None:
+        if rules:
+            notes.append(f"{', '.join(rules)}: left out, because {_UNKNOWN_PART}")
+        return {}
+    placed: Rules = {}
+    for name, rule in rules.items():
+        if "polygon" not in rule:
+            if rule["zone"] in placed:
+                placed[name] = rule
+        elif _is_valid(polygon := picture.place(cast("_Polygon", rule["polygon"]))):
+            placed[name] = {**rule, "polygon": polygon}
+        else:
+            notes.append(f"{name} is left out: it is too small in the whole picture")
+    return placed
 
 
 def convert_zones(camera: Setting, notes: list[str]) -> Rules:

@@ -1,7 +1,9 @@
 """Turns Frigate's settings into requests for the API. It connects to nothing."""
 
 import math
-from collections.abc import Mapping
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 
 from kilocam.cameras.setup.frigate.addresses import FrigateAddresses
@@ -11,7 +13,10 @@ from kilocam.cameras.setup.frigate.areas import (
     convert_filters,
     convert_masks,
     convert_zones,
+    place_rules,
 )
+from kilocam.cameras.setup.frigate.filters import VideoFilters
+from kilocam.cameras.setup.frigate.picture_changes import follow_filters
 from kilocam.cameras.setup.frigate.settings_file import Setting, read_settings
 from kilocam.core import DAY_US, SECOND_US, ConfigError
 from kilocam.fleet.camera_details import convert_id
@@ -45,12 +50,17 @@ def convert_settings(
         raise ConfigError(f"the file has over {max_cameras} cameras: use `kilocam camera import`")
     addresses, cameras = FrigateAddresses(top, environment), list[FrigateCamera]()
     groups = {name: each["cameras"].texts() for name, each in top["camera_groups"].items().items()}
+    by_stream = defaultdict[str, list[VideoFilters]](list)
+    for camera in top["cameras"].items().values():
+        with suppress(ConfigError):
+            url, filters = addresses.filters(camera.over(top), "detect")
+            by_stream[url].append(filters)
     for name, camera in top["cameras"].items().items():
         try:
             if any(each.id == convert_id(name) for each in cameras):
                 raise ConfigError(f"the name {name} is too close to another one: rename it")
             member_of = [group for group, members in groups.items() if name in members]
-            cameras.append(_convert_camera(name, camera.over(top), member_of, addresses))
+            cameras.append(_convert_camera(name, camera.over(top), member_of, addresses, by_stream))
         except ConfigError as error:
             cameras.append(FrigateCamera(id=convert_id(name), problem=str(error)))
     top["cameras"].mark_used()
@@ -64,10 +74,17 @@ def convert_settings(
 
 
 def _convert_camera(
-    name: str, camera: Setting, groups: list[str], addresses: FrigateAddresses
+    name: str,
+    camera: Setting,
+    groups: list[str],
+    addresses: FrigateAddresses,
+    filters_by_stream: Mapping[str, Sequence[VideoFilters]],
 ) -> FrigateCamera:
     notes: list[str] = []
     urls = addresses.of_camera(camera, notes)
+    stream, detected = addresses.filters(camera, "detect")
+    recorded = addresses.filters(camera, "record")[1]
+    picture = follow_filters(detected, recorded, filters_by_stream[stream], notes)
     retention_us = _convert_retention(camera, notes)
     if not retention_us:
         notes.append("Frigate does not record it, and Kilocam would: switch it on if you want that")
@@ -78,9 +95,11 @@ def _convert_camera(
         "enabled": camera["enabled"].switch(default=True) and bool(retention_us),
         "groups": groups,
         "classes": classes,
-        **convert_filters(camera, classes, notes),
+        **({"rotation": picture.rotation} if picture.rotation else {}),
+        **convert_filters(camera, classes, picture, notes),
     }
     rules = convert_masks(camera, classes, notes) | convert_zones(camera, notes)
+    rules = place_rules(rules, picture, notes)
     if unused := _unused_keys(camera):
         notes.append(f"left out: {', '.join(unused)}")
     return FrigateCamera(
@@ -93,23 +112,29 @@ def _convert_camera(
 
 
 def _convert_retention(camera: Setting, notes: list[str]) -> dict[str, int]:
-    """Empty if Frigate stores no footage. Of several times for events, the longest counts."""
+    """Empty if Frigate stores no footage. Of several times for events, the longest counts.
+
+    Kilocam cannot keep footage by its motion. So it keeps all of it for as long as Frigate kept any
+    footage without an event.
+    """
     record, clips = camera["record"], camera["clips"]
     events = [clips] if clips["enabled"].switch(default=False) else []  # 0.8
     all_days = motion_days = 0.0
     if record["enabled"].switch(default=False):
         days = record["retain"]["days"].number(record["retain_days"].number())  # before 0.17
         keeps_all = record["retain"]["mode"].text() in ("", "all")
-        all_days = record["continuous"]["days"].number(days if keeps_all else 0)
-        motion_days = record["motion"]["days"].number(days)
+        all_days = max(record["continuous"]["days"].number(), days if keeps_all else 0)
+        motion_days = max(record["motion"]["days"].number(), days)
         if record["events"].items():  # before 0.15
             events.append(record["events"])
-        events = events or [record["alerts"], record["detections"]]
-    event_days = max([motion_days, *(_event_days(each["retain"]) for each in events)])
+        if not events or record["alerts"].items() or record["detections"].items():
+            events += [record["alerts"], record["detections"]]
+    event_days = max((_event_days(each["retain"]) for each in events), default=0)
+    if motion_days > all_days:
+        all_days = motion_days
+        notes.append("Frigate kept only footage with motion that long: Kilocam needs more space")
     if not all_days and not event_days:
         return {}
-    if motion_days > all_days:
-        notes.append("footage with motion stays longer only where Kilocam finds an event")
 
     def margin_us(key: str) -> int:
         seconds = max(each[key].number(_MARGIN_S) for each in events)

@@ -1,13 +1,17 @@
 """The variables that go into an import of Frigate's settings, and the rows that come out."""
 
 import re
+from contextlib import suppress
 from typing import Annotated, Literal
 
+import yaml
 from pydantic import Field
 
+from kilocam.cameras.setup.frigate.settings_file import parse_yaml
+from kilocam.core import ConfigError
 from kilocam.core.types.api_model import ApiModel
 
-_VARIABLE = re.compile(r"""(?:export\s+)?([\w.-]+) *= *(["']?)(.*?)\2(?: +#.*)?""")
+_VARIABLE = re.compile(r"""(?:export\s+|- +)?([\w.-]+) *= *(["']?)(.*?)\2(?: +#.*)?""")
 
 
 class FrigateRow(ApiModel):
@@ -23,6 +27,15 @@ class FrigateRow(ApiModel):
 
 
 def parse_variables(text: str) -> dict[str, str]:
-    """The values of lines such as `FRIGATE_RTSP_PASSWORD=secret`."""
-    lines = (_VARIABLE.fullmatch(each.strip()) for each in text.lstrip("\ufeff").splitlines())
-    return {each[1]: each[3] if each[2] else each[3].rstrip() for each in lines if each}
+    """The values of lines such as `FRIGATE_RTSP_PASSWORD=secret`, or `NAME: value` in YAML."""
+    values = {}
+    for line in text.lstrip("\ufeff").splitlines():
+        if found := _VARIABLE.fullmatch(line.strip()):
+            values[found[1]] = found[3] if found[2] else found[3].rstrip()
+            continue
+        with suppress(
+            yaml.YAMLError, ConfigError
+        ):  # a camera that needs the line names its variable
+            if isinstance(pairs := parse_yaml(line.strip()), dict):
+                values |= {name: each for name, each in pairs.items() if isinstance(each, str)}
+    return values

@@ -12,6 +12,10 @@ import yaml
 from kilocam.core import ConfigError
 
 _MAX_VALUES = 1_000_000
+_MAX_DEPTH, _MAX_ENTRIES = 50, 20_000
+"""Of tables and lists. Frigate's settings are far below both."""
+_Loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+"""The compiled one is ten times as fast."""
 _Path = tuple[str, ...]
 _SWITCHES = dict.fromkeys(("true", "yes", "on", "1"), True) | dict.fromkeys(
     ("false", "no", "off", "0"), False
@@ -120,7 +124,13 @@ def read_settings(data: bytes) -> Setting:
 def _parse(text: str) -> object:
     with suppress(ValueError):
         return json.loads(text)  # YAML forbids the tabs that JSON may have
-    loader = yaml.SafeLoader(text)
+    return parse_yaml(text)
+
+
+def parse_yaml(text: str) -> object:
+    """Tables, lists and texts; raises `yaml.YAMLError`, or `ConfigError` if there are too many."""
+    _check_size(text)
+    loader = _Loader(text)
     # All values stay text: a password `0123` is no number, and a camera `off` no switch.
     typed = (f"tag:yaml.org,2002:{each}" for each in ("bool", "int", "float", "timestamp"))
     as_text = dict.fromkeys(typed, yaml.SafeLoader.construct_yaml_str)
@@ -130,6 +140,21 @@ def _parse(text: str) -> object:
     if _count_values(top, {}) > _MAX_VALUES:
         raise ConfigError(f"the file's aliases expand to over {_MAX_VALUES} values: use fewer")
     return loader.construct_document(top)
+
+
+def _check_size(text: str) -> None:
+    """Before anything is built: the compiled loader would crash on deep nesting."""
+    counts = [0]
+    for event in yaml.parse(text, _Loader):
+        counts[-1] += isinstance(event, yaml.NodeEvent)
+        if isinstance(event, yaml.CollectionStartEvent):
+            counts.append(0)
+        elif isinstance(event, yaml.CollectionEndEvent):
+            counts.pop()
+        if len(counts) > _MAX_DEPTH or counts[-1] > _MAX_ENTRIES:
+            raise ConfigError(
+                "the file is nested too deeply, or has too long a list: name Frigate's config.yml"
+            )
 
 
 def _count_values(node: yaml.Node, known: dict[yaml.Node, int]) -> int:
