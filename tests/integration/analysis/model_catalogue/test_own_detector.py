@@ -11,6 +11,7 @@ from tests.fakes.yolox import yolox_network
 
 from kilocam.analysis.detection.plugins import make_detector
 from kilocam.analysis.errors import SetupError
+from kilocam.analysis.model_catalogue.conversion.external_data import open_with_weights
 from kilocam.analysis.model_catalogue.conversion.own_detector import describe_detector
 from kilocam.analysis.model_catalogue.installer import add_detector
 from kilocam.analysis.models.manifest import YOLOX_MODEL, Model, load_model, models_directory
@@ -104,6 +105,31 @@ def test_family_and_classes_can_be_named(recognise):
 def test_larger_yolox_gets_a_larger_input(recognise, monkeypatch):
     monkeypatch.setattr("tests.fakes.yolox.SIZE", 640)
     assert make_detector(recognise(yolox_network())).input_size(1920, 1080) == (608, 352)
+
+
+@pytest.mark.parametrize(("family", "columns"), [("", 85), ("yolox", "columns")])
+def test_yolox_with_a_free_size_is_recognised(recognise, family, columns):
+    model = onnx.load_model_from_string(yolox_network())
+    for each, shape in (
+        (model.graph.input, ("n", 3, "h", "w")),
+        (model.graph.output, ("n", "cells", columns)),
+    ):
+        each[0].CopyFrom(onnx.helper.make_tensor_value_info(each[0].name, 1, shape))
+    added = recognise(model.SerializeToString(), family)
+    assert added.manifest.input == (1, 3, 416, 416)
+    red = np.full((224, 384, 3), (255, 0, 0), np.uint8)
+    assert make_detector(added).detect(red, 16 / 9, 0)[0].label == "person"
+
+
+def test_weights_in_a_second_file_are_joined(recognise, tmp_path):
+    file, weights = tmp_path / "two.onnx", "two.onnx.data"
+    model = onnx.load_model_from_string(yolox_network())
+    onnx.save_model(model, file, save_as_external_data=True, location=weights, size_threshold=100)
+    with open_with_weights(file) as joined:
+        assert make_detector(recognise(joined.read())).input_size(1920, 1080) == (384, 224)
+    (tmp_path / weights).unlink()
+    with pytest.raises(SetupError, match=weights), open_with_weights(file):
+        pass
 
 
 REFUSALS = {

@@ -12,6 +12,7 @@ from onnx import helper, numpy_helper
 
 STRIDES = (8, 16, 32)
 """Pixels for each cell of the three heads."""
+_ANY_INPUT = (1, 3, 640, 640)
 _TO_THE_END = np.iinfo(np.int64).max
 
 Shapes = dict[str, tuple[int, ...]]
@@ -26,7 +27,7 @@ def reshape_network(network: bytes, width: int | None, height: int | None) -> by
     Raises:
         ValueError: the network has another structure.
     """
-    model = onnx.shape_inference.infer_shapes(onnx.load_model_from_string(network), data_prop=True)
+    model = onnx.shape_inference.infer_shapes(_with_fixed_size(network), data_prop=True)
     graph = model.graph
     shapes = tensor_shapes((*graph.input, *graph.value_info, *graph.output))
     weights = {each.name for each in graph.initializer}
@@ -54,6 +55,18 @@ def reshape_network(network: bytes, width: int | None, height: int | None) -> by
     # Before IR version 4, each weight had to be an input too.
     versions = {"opset_imports": model.opset_import, "ir_version": max(model.ir_version, 4)}
     return bytes(helper.make_model(reshaped, **versions).SerializeToString())
+
+
+def _with_fixed_size(network: bytes) -> onnx.ModelProto:
+    """The heads are found by their sizes, so an export with a free size gets one."""
+    model = onnx.load_model_from_string(network)
+    for each in model.graph.input:
+        sizes = each.type.tensor_type.shape.dim
+        if len(sizes) == len(_ANY_INPUT) and not all(size.dim_value for size in sizes):
+            for size, value in zip(sizes, _ANY_INPUT, strict=True):
+                size.dim_value = size.dim_value or value
+            del model.graph.value_info[:]
+    return model
 
 
 def tensor_shapes(tensors: Iterable[onnx.ValueInfoProto]) -> Shapes:

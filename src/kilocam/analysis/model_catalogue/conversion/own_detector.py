@@ -3,13 +3,16 @@
 import ast
 import json
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
-from typing import Any
 
+import numpy as np
 import onnx
+import onnxruntime  # type: ignore[import-untyped] # it ships no types
 
 from kilocam.analysis.detection.yolox.network_reshape import STRIDES, Shapes, tensor_shapes
 from kilocam.analysis.errors import SetupError
+from kilocam.analysis.model_catalogue.conversion.external_data import external_tensors
 from kilocam.analysis.model_catalogue.entries import OWN_SOURCE
 from kilocam.analysis.models.coco import COCO
 from kilocam.analysis.models.manifest import YOLOX_RUNTIME, ModelManifest, file_digest
@@ -18,6 +21,8 @@ from kilocam.core.types.object_classes import DETECTOR_LABELS
 _NO_DETECTOR = "use a file of YOLOX, YOLOv8 to 11, DETR, RT-DETR, D-FINE or RF-DETR"
 _FAMILY_BY_COLUMNS = {80: "rt-detr", 91: "rf-detr", 92: "detr"}
 """Hugging Face gives them the same outputs; their weights for COCO differ in the classes' count."""
+_SMALL_YOLOX_SIDE, _YOLOX_SIDE, _SMALL_YOLOX_BYTES = 416, 640, 28_000_000
+"""The makers train Nano and Tiny (20 MB) on smaller pictures than S (36 MB) and the others."""
 
 
 def describe_detector(file: Path, origin: str, family: str, classes: str) -> ModelManifest:
@@ -38,6 +43,12 @@ def describe_detector(file: Path, origin: str, family: str, classes: str) -> Mod
         raise SetupError(f"its input is not one picture, 1 x 3 x height x width; {_NO_DETECTOR}")
     if notes.get("task", "detect") != "detect":
         raise SetupError(f"its task is {notes['task']!r:.40}; export a model for detection")
+    if _may_be_free_yolox(picture, outputs, notes):  # only a run tells its number of cells
+        side = _SMALL_YOLOX_SIDE if file.stat().st_size < _SMALL_YOLOX_BYTES else _YOLOX_SIDE
+        tried = (1, 3, picture[2] or side, picture[3] or side)
+        shapes = _try_size(file, next(iter(inputs)), tried[2:])
+        if [shape[1:2] for shape in shapes.values()] == [(_cell_count(tried),)]:
+            picture, outputs = tried, shapes
     found, count = _recognise(outputs, picture, notes)
     if not (family := family or found):
         raise SetupError("its outputs fit several families; name one: detr, rt-detr or rf-detr")
@@ -66,22 +77,36 @@ def _read_interface(file: Path) -> tuple[Shapes, Shapes, dict[str, str]]:
         model = onnx.ModelProto()
     if not model.graph.output:
         raise SetupError("it is not a whole ONNX file; export the model as ONNX")
-    if _has_external_data(model):
-        raise SetupError("its weights are in other files (external data); export it as one file")
+    if next(external_tensors(model), None):
+        raise SetupError(
+            "its weights are in another file (external data); put both into one folder of the "
+            "server, and run `kilocam models add-detector` with the ONNX file"
+        )
     graph, notes = model.graph, {each.key: each.value for each in model.metadata_props}
     weights = {each.name for each in graph.initializer}
     inputs = tensor_shapes(each for each in graph.input if each.name not in weights)
     return inputs, tensor_shapes(graph.output), notes
 
 
-def _has_external_data(message: Any) -> bool:
-    """Tensors also lie in attributes, subgraphs and functions. `Any`: each message of ONNX."""
-    if isinstance(message, onnx.TensorProto):
-        return message.data_location == onnx.TensorProto.EXTERNAL
-    parts = (value for field, value in message.ListFields() if field.message_type)
-    return any(
-        _has_external_data(e) for p in parts for e in (p if isinstance(p, Sequence) else [p])
-    )
+def _may_be_free_yolox(picture: Sequence[int], outputs: Shapes, notes: Mapping[str, str]) -> bool:
+    """A free size, and one table with a free number of rows. Ultralytics notes its size."""
+    tables = [len(shape) == 3 and not shape[1] for shape in outputs.values()]
+    return not all(picture[2:]) and tables == [True] and "imgsz" not in notes
+
+
+def _cell_count(picture: Sequence[int]) -> int:
+    return sum((picture[2] // stride) * (picture[3] // stride) for stride in STRIDES)
+
+
+def _try_size(file: Path, name: str, size: Sequence[int]) -> Shapes:
+    """The outputs for a black picture of this height and width; empty if the network fails."""
+    with suppress(Exception):  # those of ONNX Runtime have no narrower common type
+        options = onnxruntime.SessionOptions()
+        options.intra_op_num_threads = 1  # each thread takes some of the limited memory
+        session = onnxruntime.InferenceSession(file, options, providers=["CPUExecutionProvider"])
+        results = session.run(None, {name: np.zeros((1, 3, *size), np.float32)})
+        return {e.name: np.shape(r) for e, r in zip(session.get_outputs(), results, strict=True)}
+    return {}
 
 
 def _recognise(
@@ -97,7 +122,7 @@ def _recognise(
         return _FAMILY_BY_COLUMNS.get(outputs["logits"][2], ""), outputs["logits"][2]
     if list(ranks.values()) == [3]:
         [(_, rows, columns)] = outputs.values()
-        cells = sum((picture[2] // stride) * (picture[3] // stride) for stride in STRIDES)
+        cells = _cell_count(picture)
         if rows == cells > 0 and columns > 5:
             return "yolox", columns - 5
         if columns == 6:
