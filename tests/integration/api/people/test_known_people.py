@@ -84,7 +84,8 @@ async def test_new_camera_with_the_id_of_a_removed_one_is_off(api):
     admin = api.admin()
     await switch_on(admin, "gate", "yard")
     ok(await admin.delete("/v1/cameras/gate"))
-    ok(await admin.post("/v1/cameras", json={"id": "gate", "url": "rtsp://127.0.0.1:9/new"}))
+    same = {"id": "gate", "url": "rtsp://127.0.0.1:9/new", "same_camera": True}
+    ok(await admin.post("/v1/cameras", json=same))
     assert ok(await admin.get("/v1/faces"))["cameras"] == ["yard"]
 
 
