@@ -123,6 +123,8 @@ class CameraControls:
     ) -> None:
         """Move for some seconds, unless another command follows."""
         camera = await self._camera(key)
+        for _ in range(camera.settings.options.rotation // 90):  # as seen in the upright picture
+            velocity = Velocity(pan=-velocity.tilt, tilt=velocity.pan, zoom=velocity.zoom)
         await camera.driver.move(velocity, seconds, actor, self._turning(camera, seconds=seconds))
         await self._report_turn(camera, seconds)
 

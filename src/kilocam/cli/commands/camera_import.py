@@ -30,7 +30,9 @@ same_camera_option = click.option(
 @click.argument("file", type=_FILE)
 @click.option("--dry-run", is_flag=True, help="Only show what would change.")
 @click.option(
-    "--env-file", type=_FILE, help="File with lines such as FRIGATE_RTSP_PASSWORD=secret."
+    "--env-file",
+    type=_FILE,
+    help="File with lines such as FRIGATE_RTSP_PASSWORD=secret, or Frigate's secrets.yaml.",
 )
 @click.option(
     "--shorten-retention",

@@ -136,11 +136,14 @@ def add_own_detector(
     *, file: Path, name: str, family: str | None, classes: str, cache: Path | None, as_json: bool
 ) -> None:
     """Add an ONNX file of a detector, and try it on a known picture."""
+    # Imported here, because it loads ONNX.
+    from kilocam.analysis.model_catalogue.conversion.external_data import open_with_weights
+
     if not file.is_file():  # a device or a pipe has no size to check
         raise click.BadParameter(f"{file} is not a file; name an ONNX file", param_hint="FILE")
     told = OwnDetector(file_name=file.name, name=name, family=family or "", classes=classes)
     directory = _directory(cache)
-    with ProgressLine() as progress, file.open("rb") as content:
+    with ProgressLine() as progress, open_with_weights(file) as content:
         added = add_detector(content, told, directory, progress.show)
     status = entry_status(folder_entries(directory)[added.name], directory)
     line = (

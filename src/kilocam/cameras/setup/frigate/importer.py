@@ -4,14 +4,16 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, replace
 from http import HTTPStatus
-from typing import Any
+from typing import Any, cast
 
 from kilocam.cameras.setup.frigate.conversion import FrigateCamera
 from kilocam.cameras.setup.frigate.import_report import FrigateRow
 from kilocam.cameras.setup.frigate.known_plates import convert_known_plates
 from kilocam.cameras.setup.frigate.settings_file import read_settings
 from kilocam.core import format_duration, parse_duration, redact_camera_url
+from kilocam.core.types.object_limits import format_limits
 from kilocam.core.types.plates import plate_key
+from kilocam.core.types.rotation import rotate_rule
 from kilocam.fleet.access import Problem
 from kilocam.fleet.removed_cameras import find_successor
 
@@ -107,10 +109,12 @@ class FrigateImporter:
     def _add(self, camera: FrigateCamera, rules: Sequence[Any]) -> FrigateRow:
         fields: Mapping[str, Any] = camera.fields
         retention_us, kept = dict(camera.retention_us), []
+        kept_us = dict(retention_us)
         for each in () if self.may_shorten else rules:
-            for name in list(retention_us) if each["group"] in fields["groups"] else ():
-                if retention_us[name] < parse_duration(each["rule"][name]):
-                    del retention_us[name]
+            for name in kept_us if each["group"] in fields["groups"] else ():
+                if kept_us[name] < parse_duration(each["rule"][name]):
+                    kept_us[name] = parse_duration(each["rule"][name])
+                    retention_us.pop(name, None)
                     kept.append(f"{name} follows the longer rule of the group {each['group']}")
         if not self.dry_run:
             self.call("POST", "/v1/cameras", id=camera.id, **fields)
@@ -120,6 +124,12 @@ class FrigateImporter:
             text=redact_camera_url(str(fields["url"])),
             details=[
                 *(() if fields["enabled"] else ["switched off"]),
+                *_retention_lines(kept_us),
+                *(
+                    [f"the picture is turned by {fields['rotation']}° clockwise"]
+                    if "rotation" in fields
+                    else ()
+                ),
                 *(
                     f"{name}: {redact_camera_url(str(fields[name]))}"
                     for name in ("detect_url", "onvif_url")
@@ -134,7 +144,10 @@ class FrigateImporter:
 
     def _complete(self, id_: str, camera: FrigateCamera, present: Mapping[str, str]) -> FrigateRow:
         """Add what an existing camera lacks; its settings and its rules stay."""
+        stored_rotation = self.call("GET", "/v1/cameras/{id}", id=id_).get("rotation", 0)
         changes, kept = {}, _limit_lines(camera, "only a new camera gets it")
+        if stored_rotation != camera.fields.get("rotation", 0):
+            kept.append(f"its rotation stays {stored_rotation}°: change it in the camera's form")
         for name, wanted_us in camera.retention_us.items():
             present_us = parse_duration(present[name])
             if wanted_us < present_us and not self.may_shorten:
@@ -144,11 +157,15 @@ class FrigateImporter:
                 changes[name] = wanted_us
         paths = ("/v1/cameras/{id}/" + each for each in ("rules", "ignored-areas"))
         known = {e["name"] for path in paths for e in self.call("GET", path, id=id_)["items"]}
-        rules = {name: rule for name, rule in camera.rules.items() if name not in known}
+        degrees = stored_rotation - cast("int", camera.fields.get("rotation", 0))
+        rules = {
+            n: rotate_rule(rule, degrees) for n, rule in camera.rules.items() if n not in known
+        }
+        kept_us = {name: parse_duration(present[name]) for name in camera.retention_us} | changes
         stored = self._store(id_, changes, rules)
-        details = [*stored, *kept, *camera.notes]
+        details = [*_retention_lines(kept_us), *stored, *kept, *camera.notes]
         return FrigateRow(
-            id=id_, result="changed" if stored else "unchanged", text="", details=details
+            id=id_, result="changed" if changes or rules else "unchanged", text="", details=details
         )
 
     def _store(
@@ -164,8 +181,7 @@ class FrigateImporter:
                     path = "ignored-areas"
                     del body["kind"]
                 self.call("PUT", "/v1/cameras/{id}/" + path + "/{name}", id=id_, name=name, **body)
-        lists = {"retention": [*map(" ".join, times.items())], "zones and rules": [*rules]}
-        return [f"{title}: {', '.join(parts)}" for title, parts in lists.items() if parts]
+        return [f"zones and rules: {', '.join(rules)}"] if rules else []
 
 
 def _refusal(id_: str, error: Problem) -> FrigateRow:
@@ -181,4 +197,22 @@ def _comparable(url: str) -> str:
 
 def _limit_lines(camera: FrigateCamera, advice: str) -> list[str]:
     fields = camera.fields
-    return [f"{e} {fields[e]}: {advice}" for e in ("min_score", "min_area") if e in fields]
+    return [
+        f"{title} {format_limits(cast('dict[str, float]', fields[name]))}: {advice}"
+        for name, title in (("min_score", "least score"), ("min_area", "least size"))
+        if name in fields
+    ]
+
+
+def _retention_lines(kept_us: Mapping[str, int]) -> list[str]:
+    """What the camera will keep."""
+    if not kept_us:
+        return []
+    times = {name: format_duration(us) if us else "0s" for name, us in kept_us.items()}
+    line = f"it keeps all footage for {times['keep']}"
+    if kept_us["keep_events"] > kept_us["keep"]:
+        line += (
+            f", and its events for {times['keep_events']}, from {times['before_event']} before to "
+            f"{times['after_event']} after each"
+        )
+    return [line]
