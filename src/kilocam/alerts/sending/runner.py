@@ -38,6 +38,7 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.database import ControlDatabase, TenantDatabase
 from kilocam.core.operations import OperationFailed, OperationKind, OperationStore, OperationWorker
 from kilocam.core.settings import Settings, StreamSettings
+from kilocam.core.tasks import supervise
 from kilocam.events import EventQueries
 from kilocam.fleet import AddressCipher, AuditLog, Fleet, Keyring
 from kilocam.fleet.people.directory import PeopleDirectory
@@ -227,10 +228,18 @@ class OutputRunner:
             has_stored_state=True,
         )
         self.outputs.append(output)
+        write_state = OutputStateWriter(output, cursors, clock).run
+        announce = partial(self._announce, stream, stored)
         try:
             async with (
-                in_background(OutputStateWriter(output, cursors, clock).run()),
-                in_background(self._announce(stream, stored)),
+                in_background(
+                    supervise(
+                        f"storing the state of output {stream.name}", write_state, tenant=tenant
+                    )
+                ),
+                in_background(
+                    supervise(f"announcing output {stream.name}", announce, tenant=tenant)
+                ),
             ):
                 await self._machine.run_output(stream, output)
         finally:

@@ -11,6 +11,7 @@ import time
 from collections import deque
 from collections.abc import Awaitable
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from subprocess import DEVNULL
 from typing import Any
@@ -21,7 +22,7 @@ from kilocam.core.errors import undo_on_error
 from kilocam.core.failures import FailureReport
 from kilocam.core.machine.process_progress import ProgressDeadline, descendants, progress_timeout
 from kilocam.core.machine.system_calls import create_memory_file
-from kilocam.core.tasks import RESTART_SHOWN_S, TASK_RESTARTED
+from kilocam.core.tasks import RESTART_SHOWN_S, TASK_RESTARTED, supervise
 from kilocam.run.supervisor import exec_wrapper
 from kilocam.run.supervisor.child_spec import (
     FAILURES_AFTER_SERVING,
@@ -79,6 +80,11 @@ class SupervisedChild:
     def ready(self) -> bool:
         """Whether the process runs and reports that it is ready."""
         return self._state in (ChildState.STARTING, ChildState.RUNNING) and self._liveness.ready
+
+    @property
+    def is_supervised(self) -> bool:
+        """Whether it has begun, and has not been stopped since."""
+        return self.begun and not self._ended.is_set()
 
     @property
     def has_clients(self) -> bool:
@@ -268,11 +274,15 @@ class SupervisedChild:
         if prepared is None:
             return "was stopped before it started"
         process = self._start_engine(spec, prepared)
-        probing = asyncio.create_task(
-            probe_forever(
-                spec.name, self._liveness, spec.probe, spec.probe_s, spec.limits.silence_s
-            )
+        probe = partial(
+            probe_forever,
+            spec.name,
+            self._liveness,
+            spec.probe,
+            spec.probe_s,
+            spec.limits.silence_s,
         )
+        probing = asyncio.create_task(supervise(f"probing {spec.name}", probe))
         try:
             reason = await self._monitor(process, spec.stop_signal)
         finally:

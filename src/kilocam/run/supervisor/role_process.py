@@ -30,7 +30,7 @@ from kilocam.core.failures import task_failure
 from kilocam.core.imports import import_program
 from kilocam.core.machine.heap import return_freed_memory
 from kilocam.core.metrics import Metrics, MetricsPage, are_metrics_wanted
-from kilocam.core.tasks import Tasks, report_restart, run_vital, supervise
+from kilocam.core.tasks import Tasks, report_restart, run_vital, supervise, supervise_all
 from kilocam.run.supervisor.event_loop import RoleLoop
 from kilocam.run.supervisor.exec_wrapper import die_with_parent
 from kilocam.run.supervisor.logging_setup import set_up_logging
@@ -155,17 +155,21 @@ class RoleProcess:
             await cancel_tasks([*ending, *others, stopping])
 
     async def beat_forever(self) -> None:
+        """Send heartbeats, and write the metrics in a task of their own, as a disk may hang."""
+        await supervise_all(
+            {"sending heartbeats": self._send_beats, "writing metrics": self._write_metrics_forever}
+        )
+
+    async def _send_beats(self) -> None:
         """Send a heartbeat every second; a process whose event loop hangs is restarted."""
         loop = asyncio.get_running_loop()
-        writing = supervise("writing metrics", self._write_metrics_forever)
-        async with in_background(writing):  # its disk may hang
-            while True:
-                self.beat()
-                began, cpu_s = loop.time(), time.process_time()
-                await asyncio.sleep(pause_s := align_pause(_BEAT_S))
-                self._lag.set(loop.time() - began - pause_s)
-                used = (time.process_time() - cpu_s) / max(pause_s, loop.time() - began)
-                self._cpu_load += _LOAD_WEIGHT * (used - self._cpu_load)
+        while True:
+            self.beat()
+            began, cpu_s = loop.time(), time.process_time()
+            await asyncio.sleep(pause_s := align_pause(_BEAT_S))
+            self._lag.set(loop.time() - began - pause_s)
+            used = (time.process_time() - cpu_s) / max(pause_s, loop.time() - began)
+            self._cpu_load += _LOAD_WEIGHT * (used - self._cpu_load)
 
     async def _write_metrics_forever(self) -> None:
         is_wanted = partial(are_metrics_wanted, self.run_dir / "metrics")
@@ -205,7 +209,7 @@ async def run_with_heartbeat(
     loop = asyncio.get_running_loop()
     for number in (signal.SIGTERM, signal.SIGINT):
         loop.add_signal_handler(number, child.stopping.set)
-    async with in_background(supervise("sending heartbeats", child.beat_forever)):
+    async with in_background(child.beat_forever()):
         await entry(child)
         child.report("stopped", ready=False)
 

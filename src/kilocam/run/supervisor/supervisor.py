@@ -225,11 +225,12 @@ class Supervisor:
 
     async def _begin_unlisted(self, children: Sequence[SupervisedChild]) -> None:
         for child in children:
-            child.begin(self._tasks)
+            if not child.is_supervised:  # the task that begins it may have started again
+                child.begin(self._tasks)
         for child in children:
             while not (child.ready or child.status().reason):  # noqa: ASYNC110 - it has no event
                 await asyncio.sleep(_POLL_S)
-            self._unlisted.remove(child)
+            self._unlisted.discard(child)
 
     async def _follow_load(
         self, children: Sequence[SupervisedChild], scaling: ChildScaling
