@@ -20,8 +20,14 @@ from kilocam.cameras.ingest.any_camera import (
     start_session,
 )
 from kilocam.cameras.ingest.camera_status import CameraSpec, CameraState, CameraStatus
-from kilocam.cameras.ingest.connect import HANDSHAKE_S, Dialler, PipelineHandle, address_of
-from kilocam.cameras.ingest.errors import ConnectFailed
+from kilocam.cameras.ingest.connect import (
+    HANDSHAKE_S,
+    CameraConnection,
+    Dialler,
+    PipelineHandle,
+    address_of,
+)
+from kilocam.cameras.ingest.errors import ConnectFailed, NoVideo
 from kilocam.cameras.ingest.gstreamer_source import PipelineRunner, explain_failure
 from kilocam.cameras.ingest.media_clock import ArrivalClock
 from kilocam.cameras.ingest.piece_sink import PieceSink
@@ -29,12 +35,17 @@ from kilocam.cameras.ingest.poll_wheel import PollWheel
 from kilocam.cameras.ingest.reconnect import ReconnectLimiter, backoff_s, failures_after_session
 from kilocam.cameras.ingest.transport.certificate_pins import CertificatePins
 from kilocam.cameras.ingest.transport.choice import TransportChoice
+from kilocam.cameras.ingest.video_history import ReadSessions, had_video, has_video_track
 from kilocam.core import CameraKey, CameraSession, Clock, Gap, GapCause, redact_camera_url
 
 log = logging.getLogger(__name__)
 
 HOST_DOWN_RETRY_S = 1.0
 LIVE_VIEW_HINT_US = 10_000_000
+FIRST_LOOK_S, LONGEST_LOOK_S = 2.0, 60.0
+"""A source without video is asked again at growing intervals: its encoder may only be late."""
+_VIDEO_LOST = "the camera offers no video, which it had before; restart it if this lasts"
+_SOUND_ONLY = "it offers no video, so only its sound is recorded; if it is a camera, restart it"
 
 
 @dataclass(slots=True, eq=False)
@@ -63,6 +74,25 @@ class _Camera:
     frames: int = 0
     lost_packets: int = 0
     last_packet_us: int = 0
+    had_video: bool = False
+    lookout: asyncio.Task[None] | None = None
+    """Asks for video while a session has none."""
+
+    def stop_lookout(self) -> None:
+        lookout, self.lookout = self.lookout, None
+        if lookout is not None and lookout is not asyncio.current_task():
+            lookout.cancel()
+
+    @property
+    def is_recorded(self) -> bool:
+        """Whether footage arrives; an open session alone is not enough."""
+        return self.stream is not None and self.stream.has_begun and not self.stream.lack
+
+    @property
+    def lack(self) -> str:
+        """Why it is not recorded. Until a new session has video, the last failure still counts."""
+        stream = self.stream
+        return (stream.lack or stream.notice or self.reason) if stream else self.reason
 
 
 class ConnectionManager:
@@ -78,6 +108,7 @@ class ConnectionManager:
         runner: runs pipelines for cameras without RTSP; without it they are not recorded.
         pin_folder: stores the certificates of cameras; without it they are kept in memory.
         restricted_dialler: gives the dialler of a camera that may not reach every address.
+        sessions: tells whether a camera had video before this process began.
     """
 
     def __init__(
@@ -92,7 +123,9 @@ class ConnectionManager:
         runner: PipelineRunner | None = None,
         pin_folder: Path | None = None,
         restricted_dialler: Callable[[CameraKey], Dialler | None] = lambda _: None,
+        sessions: ReadSessions = lambda *_: (),
     ) -> None:
+        self._read_sessions = sessions
         self._sink = sink
         self._clock = clock
         self._random = random
@@ -158,7 +191,7 @@ class ConnectionManager:
     @property
     def recording(self) -> int:
         """Number of cameras that play."""
-        return len(self._streams)
+        return sum(camera.is_recorded for camera in self._streams.values())
 
     @property
     def lost_packets(self) -> int:
@@ -167,9 +200,8 @@ class ConnectionManager:
 
     def reasons(self) -> dict[CameraKey, str | None]:
         """For each camera why it does not play, or None; much cheaper than `status`."""
-        plays = CameraState.RECORDING
         return {
-            key: None if camera.state is plays else camera.reason
+            key: None if camera.is_recorded else camera.lack
             for key, camera in self._cameras.items()
         }
 
@@ -200,16 +232,23 @@ class ConnectionManager:
                 "",
                 camera.lost_packets,
             )
+        if camera.is_recorded:
+            state, cause, last_us = camera.state, None, stream.last_packet_us
+            reason = _SOUND_ONLY if camera.lookout else stream.notice
+        else:
+            state, reason = CameraState.CONNECTING, camera.lack
+            cause = GapCause.SILENT if stream.lack else camera.cause
+            last_us = stream.end_us if stream.has_begun else camera.last_packet_us
         return tuple.__new__(
             CameraStatus,
             (
                 spec.tenant,
                 spec.camera,
-                camera.state,
+                state,
                 camera.since_us,
-                camera.cause,
-                camera.reason or stream.notice,
-                stream.last_packet_us,
+                cause,
+                reason,
+                last_us,
                 camera.packets + stream.packets,
                 camera.bytes + stream.bytes,
                 camera.frames + stream.frames,
@@ -240,6 +279,7 @@ class ConnectionManager:
 
     def _remove(self, key: CameraKey, cause: GapCause) -> None:
         camera = self._cameras.pop(key)
+        camera.stop_lookout()
         if camera.timer is not None:
             camera.timer.cancel()
         if camera.attempt is not None:
@@ -250,7 +290,7 @@ class ConnectionManager:
             camera.stream.close()
             self._lost_in_ended_sessions += camera.stream.lost_packets
             camera.missing_since_us = camera.stream.end_us or camera.stream.session.started_us
-            camera.cause = cause
+            camera.cause, camera.reason = cause, ""
         if camera.running is not None:
             camera.running.stop()
         # After a stop the log itself stores the gap, and a removed camera needs none.
@@ -275,21 +315,13 @@ class ConnectionManager:
         try:
             async with self._reconnect_limiter.permit(camera.host):
                 self._set_state(camera, CameraState.CONNECTING)
-                connected = await open_camera(
-                    camera.spec.url,
-                    self._restricted_dialler(camera.spec.key) or self._dialler,
-                    self._runner,
-                    within_s=self._handshake_s,
-                    transport=camera.transports,
-                    pins=self._pins_of(camera.spec.tenant),
-                )
+                connected = await self._open(camera)
             outcome = None
             try:
+                await self._refuse_lost_video(camera, connected)
                 self._play(camera, connected)
             except BaseException:
-                connected.connection.close()
-                if connected.running is not None:
-                    connected.running.stop()
+                _close(connected)
                 raise
         except ConnectFailed as failure:
             # If the host answered, only this camera failed.
@@ -307,6 +339,47 @@ class ConnectionManager:
             if camera.attempt is asyncio.current_task():
                 camera.attempt = None
             self._reconnect_limiter.report(camera.host, outcome)
+
+    async def _open(self, camera: _Camera) -> AnyConnection:
+        return await open_camera(
+            camera.spec.url,
+            self._restricted_dialler(camera.spec.key) or self._dialler,
+            self._runner,
+            within_s=self._handshake_s,
+            transport=camera.transports,
+            pins=self._pins_of(camera.spec.tenant),
+        )
+
+    async def _refuse_lost_video(self, camera: _Camera, connected: AnyConnection) -> None:
+        """Raise `NoVideo` if the session lacks the video that this address has had."""
+        if _is_clip(camera):
+            return
+        if has_video_track(connected.tracks):
+            camera.had_video = True
+            return
+        camera.had_video = camera.had_video or await had_video(
+            self._read_sessions, camera.spec.key, connected.source, self._clock.wall_us()
+        )
+        if camera.had_video:
+            raise NoVideo(_VIDEO_LOST, GapCause.PROTOCOL)
+
+    async def _look_for_video(self, camera: _Camera, stream: AnySession) -> None:
+        """End a session without video once a second one has it, or is refused beside the first."""
+        wait_s, is_worth_a_try = FIRST_LOOK_S, False
+        while not is_worth_a_try:
+            await asyncio.sleep(wait_s)
+            wait_s = min(LONGEST_LOOK_S, 2 * wait_s)
+            try:
+                _close(second := await self._open(camera))
+                is_worth_a_try = has_video_track(second.tracks)
+            except ConnectFailed as failure:
+                is_worth_a_try = failure.answered and wait_s == LONGEST_LOOK_S
+            except Exception:
+                self.crashes += 1
+                log.exception("camera %s: internal error while connecting", camera.spec.key)
+        self._poll_wheel.remove(stream)
+        stream.close()
+        self._handle_end(stream, NoVideo("the session had no video; reconnecting"))
 
     def _set_state(self, camera: _Camera, state: CameraState) -> None:
         if camera.state is not state:
@@ -361,22 +434,26 @@ class ConnectionManager:
         )
         camera.stream, camera.missing_since_us = stream, 0
         camera.running, camera.pipeline = connected.running, connected.pipeline
-        camera.cause, camera.reason = None, ""
         self._streams[stream] = camera
         self._set_state(camera, CameraState.RECORDING)
         stream.receive(connected.rest, now)
         if camera.stream is stream:  # the first packets may have ended the session
             self._poll_wheel.add(stream)
+            if self._group and not (camera.had_video or _is_clip(camera)):
+                camera.lookout = self._group.create_task(self._look_for_video(camera, stream))
 
     def _handle_end(self, stream: AnySession, failure: ConnectFailed) -> None:
         camera = self._streams.pop(stream)
         camera.stream = None
+        camera.stop_lookout()
         camera.packets += stream.packets
         camera.bytes += stream.bytes
         camera.frames += stream.frames
         camera.lost_packets += stream.lost_packets
         self._lost_in_ended_sessions += stream.lost_packets
-        camera.last_packet_us = stream.last_packet_us
+        if stream.has_begun:  # sound must not move the start of an outage
+            is_video_missing = isinstance(failure, NoVideo)
+            camera.last_packet_us = stream.end_us if is_video_missing else stream.last_packet_us
         camera.missing_since_us = stream.end_us or stream.session.started_us
         camera.failures = failures_after_session(
             camera.failures,
@@ -407,3 +484,14 @@ class ConnectionManager:
         while True:
             await asyncio.sleep(1)
             self._arrival_clock.correct(self._clock.wall_us(), self._clock.monotonic_us())
+
+
+def _is_clip(camera: _Camera) -> bool:
+    """Each file of a folder is a session, and one without video is no fault."""
+    return camera.spec.url.startswith("file:")
+
+
+def _close(connected: AnyConnection) -> None:
+    (connected if isinstance(connected, CameraConnection) else connected.connection).close()
+    if connected.running is not None:
+        connected.running.stop()

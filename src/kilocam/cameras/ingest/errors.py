@@ -6,6 +6,7 @@ IngestError             a KilocamError
 └── ConnectFailed       a camera sends no footage; has the cause of the gap
     ├── TransportRefused    another transport may work
     ├── EndlessGarbage      a camera that plays sends too much that is no video
+    ├── NoVideo             a camera answers, but sends no video
     └── NotRtsp             the port may be that of a web server
 """
 
@@ -50,6 +51,13 @@ class EndlessGarbage(ConnectFailed):
     def __init__(self) -> None:
         text = "the camera sends garbage instead of video; restart it, or update its firmware"
         super().__init__(GapCause.PROTOCOL, text)
+
+
+class NoVideo(ConnectFailed):
+    """A camera answers, but offers or sends no video that can be decoded."""
+
+    def __init__(self, text: str, cause: GapCause = GapCause.SILENT) -> None:
+        super().__init__(cause, text, answered=True)
 
 
 class NotRtsp(ConnectFailed):

@@ -28,6 +28,7 @@ from kilocam.cameras.ingest.piece_stamper import PieceStamper
 from kilocam.cameras.ingest.playable_share import PlayableShare
 from kilocam.cameras.ingest.poll_wheel import ROUND_US
 from kilocam.cameras.ingest.sender_clock import clock_offset_s
+from kilocam.cameras.ingest.video_check import REPORT_US, VideoCheck
 from kilocam.core import CameraSession, GapCause, PieceFlag, Track
 from kilocam.core.compiled import shared_with
 from kilocam.media.rtsp import RECEIVER_SSRC, packet_filter_for
@@ -51,11 +52,8 @@ LIVE_POLL_US = 5_000_000
 START_BUFFER_US = 500_000
 START_BUFFER_BYTES = 4 << 20
 SILENCE_US = 10_000_000
-MEDIA_SILENCE_US = 30_000_000
-"""Enough for cameras with one frame in ten seconds; a crashed encoder sends none at all."""
 BYE_TIMEOUT_US = 300_000
 """Without media for this long after RTCP BYE, the session has ended."""
-REPORT_US = 5_000_000
 ANSWERS_BYTES = 16_384
 """Limit for waiting answers to the camera's own requests; further requests get none."""
 MAX_MESSAGES = 1000
@@ -106,7 +104,6 @@ class RtspSession(SessionState):
         "_has_long_polls",
         "_last_data_us",
         "_long_poll",
-        "_media",
         "_next_round_us",
         "_on_end",
         "_playable",
@@ -114,7 +111,6 @@ class RtspSession(SessionState):
         "_report",
         "_report_end",
         "_responses",
-        "_rounds_without_media",
         "_scanner",
         "_session_count",
         "_socket",
@@ -124,6 +120,7 @@ class RtspSession(SessionState):
         "_start_buffer_until_us",
         "_udp",
         "_unsent",
+        "_video",
         "clock_offset_s",
         "session",
         "transport",
@@ -166,8 +163,9 @@ class RtspSession(SessionState):
         self._playable = PlayableShare(reference, has_keys=activity_meter is not None)
         self._bye_us = 0
         """Time of RTCP BYE; 0 without one."""
-        self._media = reference.media
-        self._rounds_without_media = -1  # the first periodic tasks run before media can arrive
+        self._video = VideoCheck(
+            self._stamper, reference.media, has_keys=activity_meter is not None
+        )
         self._report = _receiver_report(reference.rtcp_channel)
         self._poll_interval_us = LIVE_POLL_INTERVAL_US
         self._has_long_polls = False
@@ -190,6 +188,16 @@ class RtspSession(SessionState):
     def notice(self) -> str:
         """A problem with the received footage; empty without one."""
         return (self._udp.notice if self._udp else "") or self._playable.notice
+
+    @property
+    def has_begun(self) -> bool:
+        """Whether a frame has come that can be decoded."""
+        return self._video.has_begun
+
+    @property
+    def lack(self) -> str:
+        """Why no footage comes now, although the session lasts; empty while it comes."""
+        return self._video.lack
 
     @property
     def lost_packets(self) -> int:
@@ -392,7 +400,7 @@ class RtspSession(SessionState):
         if self._start_buffer:  # the next packet of a slow camera may be late
             self._release_start_buffer(now_us)
         self._scanner.steps_left = GARBAGE_STEPS
-        self._check_media_silence()
+        self._video.count_round()
         stamper = self._stamper
         self._playable.compare(stamper.frames, stamper.playable_frames, stamper.key_us)
         self._choose_long_polls()
@@ -424,22 +432,6 @@ class RtspSession(SessionState):
         if is_wanted != self._has_long_polls:
             self._has_long_polls = is_wanted
             self._scanner.limit_pieces(_LONG_PIECE_S if is_wanted else MAX_PIECE_S)
-
-    def _check_media_silence(self) -> None:
-        """End the session if only audio and RTCP continue, because the encoder has crashed.
-
-        Periodic tasks are counted instead of time, so that a freeze of this process is not silence.
-        """
-        self._rounds_without_media = (
-            0 if self._stamper.has_media_arrived else self._rounds_without_media + 1
-        )
-        self._stamper.has_media_arrived = False
-        if self._rounds_without_media >= MEDIA_SILENCE_US // REPORT_US:
-            raise ConnectFailed(
-                GapCause.SILENT,
-                f"no {self._media} for {MEDIA_SILENCE_US // 1_000_000} s on an open connection; "
-                "reconnecting",
-            )
 
     def _next_poll(self, received: int, now_us: int) -> int:
         """Return the next interval: shorter if half of the kernel's buffer was full, or longer."""

@@ -74,6 +74,8 @@ class SnapshotSession:
 
     clock_offset_s = None
     lost_packets = 0
+    has_begun = True
+    lack = ""
 
     def __init__(
         self,

@@ -16,6 +16,8 @@ from kilocam.media.rtsp.sdp import TrackLike
 
 SYNC_PERIOD_US = 300_000_000
 SYNC_WINDOW_US = 15_000_000
+_AFTER_PICTURE_S = 0.5
+"""Later sound tells nothing of its relation to a picture: the video is slow, or has stopped."""
 _MAX_DIFFERENCE_S = 0.5
 COMMON_ORIGIN = "x-kilocam-common-origin=1"
 """A format parameter of sound from a file: its timestamps and the video's are 0 at one moment."""
@@ -56,13 +58,17 @@ def measure_av_sync(
     offsets_s: list[float] = []
     newest: int | None = None
     reference: tuple[int, int] | None = None
+    first_ts: int | None = None  # of the sound after the newest picture
     for payload, media_ts in payloads:
         for unit in reader.feed(payload, media_ts):
             if unit.track == video.index:
-                newest = unit.ts
+                newest, first_ts = unit.ts, None
             elif newest is not None:
                 if COMMON_ORIGIN in sound.fmtp:
                     return _at_second(newest // video.clock_rate, video, sound)
+                first_ts = unit.ts if first_ts is None else first_ts
+                if unit.ts - first_ts > _AFTER_PICTURE_S * sound.clock_rate:
+                    continue
                 reference = reference or (unit.ts, newest)
                 since_s = (unit.ts - reference[0]) / sound.clock_rate
                 offsets_s.append(newest / video.clock_rate - since_s)

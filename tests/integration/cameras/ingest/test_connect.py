@@ -21,8 +21,8 @@ from kilocam.cameras.ingest import (
 )
 from kilocam.cameras.ingest.connect import ADDRESS_S
 from kilocam.cameras.ingest.probe import play_camera
-from kilocam.cameras.ingest.rtsp_session import MEDIA_SILENCE_US
 from kilocam.cameras.ingest.transport.dns import Address, DnsResolver
+from kilocam.cameras.ingest.video_check import MEDIA_SILENCE_US
 from kilocam.core import CameraSession, GapCause, SystemClock
 from kilocam.media.rtsp import frame
 

@@ -19,10 +19,9 @@ from kilocam.cameras.ingest.rtsp_session import (
     ANSWERS_BYTES,
     BYE_TIMEOUT_US,
     MAX_MESSAGES,
-    MEDIA_SILENCE_US,
-    REPORT_US,
     SILENCE_US,
 )
+from kilocam.cameras.ingest.video_check import KEYLESS_US, MEDIA_SILENCE_US, REPORT_US
 from kilocam.core import GapCause, Piece, PieceFlag
 from kilocam.media.rtsp import frame
 
@@ -71,6 +70,28 @@ def test_camera_is_reconnected_when_video_never_arrives() -> None:
         session.poll(REPORT, after_us=SECOND // 2)
     assert [failure.cause for failure in session.ends] == [GapCause.SILENT]
     assert session.now_us - BOOT_US >= MEDIA_SILENCE_US
+
+
+def test_stopped_video_is_a_lack_long_before_the_reconnect() -> None:
+    session = SessionOnFakeSocket(tracks=(VIDEO, SOUND))
+    camera, speaker = RtpSender(), RtpSender(channel=2)
+    assert not session.stream.has_begun
+    for _ in range(20):
+        session.poll(camera.gop(5), after_us=SECOND // 3)
+    assert (session.stream.has_begun, session.stream.lack) == (True, "")
+    for _ in range(32):
+        assert session.poll(speaker.frame(b"\xd5" * 160), after_us=SECOND // 2)
+    assert "no video" in session.stream.lack
+    session.poll(camera.gop(5))
+    assert not session.stream.lack
+
+
+def test_camera_is_reconnected_when_no_picture_can_be_decoded() -> None:
+    session, camera = SessionOnFakeSocket(), RtpSender()
+    while session.poll(camera.frame(P, step=90_000), after_us=SECOND):
+        assert not session.stream.has_begun
+        assert session.now_us - BOOT_US <= KEYLESS_US + 2 * REPORT_US
+    assert "key frame" in str(session.ends[0])
 
 
 def test_camera_with_rare_frames_stays_connected() -> None:

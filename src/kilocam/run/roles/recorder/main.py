@@ -101,6 +101,7 @@ async def _record(
 ) -> None:
     pipelines = _LazyGStreamer(installation.data.played_films)
     networks = TenantNetworks(installation.settings.security.tenant_networks)
+    archive = _open_archive(installation)
     ingest = ConnectionManager(
         sink=writer,
         clock=CorrectedClock(correction, SystemClock()) if correction else SystemClock(),
@@ -110,11 +111,12 @@ async def _record(
         runner=pipelines,
         pin_folder=installation.data.certificate_pins,
         epoch=writer.epoch,
+        sessions=archive.sessions,
     )
 
     data = installation.data
     socket = data.recorder_socket(child.name)
-    server = FootageServer(socket, writer, _open_archive(installation), ingest.watch)
+    server = FootageServer(socket, writer, archive, ingest.watch)
     await server.start()
     problem = publisher.selector.problem if publisher else lambda _: ""
     cameras = RecordedCameras(ingest, networks, problem)

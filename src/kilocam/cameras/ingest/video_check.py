@@ -1,0 +1,67 @@
+"""Tells whether a session delivers video, and ends one that has not for too long."""
+
+from kilocam.cameras.ingest.errors import NoVideo
+from kilocam.cameras.ingest.piece_stamper import PieceStamper
+from kilocam.core import SECOND_US, GapCause
+
+REPORT_US = 5_000_000
+"""The time between two rounds of a session's periodic tasks."""
+MEDIA_SILENCE_US = 30_000_000
+"""Enough for cameras with one frame in ten seconds; a crashed encoder sends none at all."""
+_STOPPED_US = 10_000_000
+KEYLESS_US = 70_000_000
+"""More than the longest GOP that can be played. A new session usually begins with a key frame."""
+
+
+class VideoCheck:
+    """Counts rounds instead of time, so that a freeze of this process is not silence.
+
+    Args:
+        stamper: counts the frames of the session.
+        media: the kind of its reference track.
+        has_keys: key frames of its codec are recognised.
+    """
+
+    __slots__ = ("_has_keys", "_keyless", "_media", "_playable", "_silent", "_stamper")
+
+    def __init__(self, stamper: PieceStamper, media: str, *, has_keys: bool) -> None:
+        self._stamper = stamper
+        self._media = media
+        self._has_keys = has_keys
+        self._silent = -1  # the first round runs before media can arrive
+        self._keyless = self._playable = 0
+
+    @property
+    def has_begun(self) -> bool:
+        """Whether a frame has come that can be decoded."""
+        return bool(self._stamper.playable_frames if self._has_keys else self._stamper.frames)
+
+    @property
+    def lack(self) -> str:
+        """What is missing, if that has lasted too long for the camera's frame rate; else empty."""
+        if self._silent > 1 and not self._stamper.has_media_arrived:
+            limit_us = max(_STOPPED_US, self._stamper.max_pause_us)
+            if self._silent * REPORT_US >= limit_us:
+                return f"the camera is connected, but sends no {self._media}"
+        return ""
+
+    def count_round(self) -> None:
+        """Raises `NoVideo` if only sound and RTCP continue, or only pictures without a key."""
+        stamper = self._stamper
+        self._silent = 0 if stamper.has_media_arrived else self._silent + 1
+        if stamper.playable_frames != self._playable:
+            self._playable, self._keyless = stamper.playable_frames, 0
+        elif self._has_keys and stamper.has_media_arrived and stamper.frames > 1:
+            self._keyless += 1
+        stamper.has_media_arrived = False
+        if self._silent * REPORT_US >= MEDIA_SILENCE_US:
+            raise NoVideo(
+                f"no {self._media} for {MEDIA_SILENCE_US // SECOND_US} s on an open connection; "
+                "reconnecting"
+            )
+        if self._keyless * REPORT_US >= KEYLESS_US:
+            raise NoVideo(
+                f"no picture could be decoded for {KEYLESS_US // SECOND_US} s, as no key frame "
+                "came; restart the camera, and set its key frame interval to 2 s",
+                GapCause.PROTOCOL,
+            )
