@@ -7,6 +7,7 @@ never has to connect to this machine.
 import asyncio
 import contextlib
 import time
+from collections.abc import AsyncIterator
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import Self
@@ -24,7 +25,7 @@ from kilocam.cameras.onvif.errors import (
 from kilocam.cameras.onvif.xml_values import find_all, find_one, read_text
 
 LIFETIME_S = 60
-"""Cameras have few subscriptions, and one of a killed process stays until it ends."""
+"""Of a new subscription: cameras have few, and one whose answer is lost stays until it ends."""
 PULL_S = 8
 """Some cameras close a connection that is silent for 10 s."""
 MAX_MESSAGE_COUNT = 100
@@ -37,6 +38,8 @@ _HELD_S = 5.0
 """A camera that hangs up after holding a request for this long had nothing to report."""
 _QUICK_TRY_COUNT = 2
 _MAX_LIFETIME_S = 600
+"""Asked for when renewing. For so long, a camera collects the detections of an outage."""
+_MAX_BACKLOG_PULLS = 50
 STATES_EVERY_S = 15.0
 _MAX_DETECTOR_COUNT = 1024
 
@@ -68,17 +71,39 @@ class SubscriptionBackoff:
 class PullPoint:
     """One subscription; an async context manager. After an `OnvifError`, make a new one.
 
+    Args:
+        device: the camera.
+        earlier: the `endpoint` of a subscription that was left behind, for `take_backlog`.
+
     Attributes:
         held_until_s: until this monotonic time it may take one of the camera's places.
+        is_left: it is not freed at the end, so that the camera goes on collecting detections.
     """
 
-    def __init__(self, device: OnvifDevice) -> None:
+    def __init__(self, device: OnvifDevice, earlier: ServiceEndpoint | None = None) -> None:
         self.held_until_s = 0.0
+        self.is_left = False
+        self._lifetimes_s = [_MAX_LIFETIME_S, LIFETIME_S]
         self._device = device
-        self._endpoint: ServiceEndpoint | None = None
+        self._endpoint = earlier
         self._has_answered = False
         self._renew_at_s = self._pull_at_s = self._states_at_s = 0.0
         self._active: set[tuple[str, str]] = set()
+
+    @property
+    def endpoint(self) -> ServiceEndpoint | None:
+        """Where the subscription is, once it has answered there."""
+        return self._endpoint if self._has_answered else None
+
+    async def take_backlog(self) -> AsyncIterator[list[CameraDetection]]:
+        """What an earlier subscription has collected, if it still exists; it is freed then."""
+        with contextlib.suppress(OnvifError):
+            for _ in range(_MAX_BACKLOG_PULLS):
+                response = await self._pull_messages()
+                yield self._read_detections(response, _MAX_LIFETIME_S + _MAX_AGE_S)
+                if find_one(response, "NotificationMessage") is None:
+                    break
+        await self.__aexit__()
 
     async def __aenter__(self) -> Self:
         """Subscribe to all topics; filters are what cameras get wrong most often."""
@@ -105,6 +130,9 @@ class PullPoint:
 
     async def __aexit__(self, *_: object) -> None:
         """Free the subscription, if the camera answers soon."""
+        if self.is_left:
+            self.held_until_s = 0.0  # the next subscription frees it first
+            return
         with contextlib.suppress(OnvifError, TimeoutError):
             async with asyncio.timeout(_UNSUBSCRIBE_S):
                 await self._call("subscription", "Unsubscribe")
@@ -129,10 +157,14 @@ class PullPoint:
             if self._has_answered or (response := await self._pull_at_configured_port()) is None:
                 raise
         self._has_answered = True
+        is_empty = find_one(response, "NotificationMessage") is None
+        self._pull_at_s = started_s + (_EMPTY_PAUSE_S if is_empty else _PAUSE_S)
+        return self._read_detections(response, _MAX_AGE_S)
+
+    def _read_detections(self, response: Element | None, max_age_s: int) -> list[CameraDetection]:
         messages = find_all(response, "NotificationMessage")[: 10 * MAX_MESSAGE_COUNT]
-        self._pull_at_s = started_s + (_PAUSE_S if messages else _EMPTY_PAUSE_S)
         now = read_text(response, "CurrentTime")
-        parsed = (parse_notification(each, _age_us(each, now)) for each in messages)
+        parsed = (parse_notification(each, _age_us(each, now, max_age_s)) for each in messages)
         return [each for found in parsed for each in found if self._note_state(each)]
 
     def _note_state(self, detection: CameraDetection) -> bool:
@@ -178,11 +210,14 @@ class PullPoint:
         )
 
     async def _renew(self) -> None:
-        try:
-            response = await self._call("subscription", "Renew", TerminationTime=f"PT{LIFETIME_S}S")
-        except OnvifFaultError:
-            # Renew is optional where pulling extends the time. If it has ended, the pull says so.
-            response = None
+        """Renew is optional where pulling extends the time. If it has ended, the pull says so."""
+        response = None
+        for lifetime_s in self._lifetimes_s:
+            with contextlib.suppress(OnvifFaultError):
+                wish = f"PT{lifetime_s}S"
+                response = await self._call("subscription", "Renew", TerminationTime=wish)
+                break
+            self._lifetimes_s = [LIFETIME_S]
         self._plan_renewal(response)
 
     def _plan_renewal(self, response: Element | None) -> None:
@@ -201,11 +236,11 @@ class PullPoint:
         )
 
 
-def _age_us(notification: Element, now: str) -> int:
+def _age_us(notification: Element, now: str, max_age_s: int) -> int:
     """Both times are by the camera's clock, so it does not matter how wrong that is."""
     message = find_one(notification, "Message/Message")
     age_s = 0 if message is None else _seconds_between(message.get("UtcTime", ""), now)
-    return round(age_s * 1e6) if _MIN_AGE_S <= age_s <= _MAX_AGE_S else 0
+    return round(age_s * 1e6) if _MIN_AGE_S <= age_s <= max_age_s else 0
 
 
 def _seconds_between(earlier: str, later: str) -> float:

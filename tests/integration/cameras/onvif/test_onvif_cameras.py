@@ -14,6 +14,7 @@ from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.cameras.onvif import detection_joiner, subscription
 from kilocam.cameras.onvif.service.cameras import OnvifCameras, OnvifServices
 from kilocam.cameras.onvif.service.event_writer import CameraEventWriter, EventJournal
+from kilocam.cameras.onvif.service.saved_subscriptions import SavedSubscriptions
 from kilocam.cameras.simulate.onvif import DeviceProfile, SimulatedDevice
 from kilocam.core import CameraKey, SystemClock
 from kilocam.core.data_dir import DataDir
@@ -194,6 +195,45 @@ async def test_restarted_camera_is_subscribed_again_and_not_relied_on_meanwhile(
         process.device.events.forget_subscriptions()
         process.device.fire("person")
         await until(lambda: "person" in process.events and not process.report.problem)
+
+
+@pytest.mark.asyncio
+async def test_detections_of_a_network_outage_are_fetched_afterwards(monkeypatch):
+    async with running() as process:
+        device = process.device
+        await process.serve()
+        await until(lambda: process.report.is_relied_on)
+        monkeypatch.setattr(device.events, "forget_subscriptions", lambda: None)
+        await device.close()
+        await until(lambda: process.report.problem)
+        device.fire("line")
+        await device.start()
+        await until(lambda: "line" in process.events and process.report.is_relied_on)
+        assert device.events.subscription_count == 1
+
+
+@pytest.mark.asyncio
+async def test_detections_between_two_processes_are_fetched_with_their_time(tmp_path, monkeypatch):
+    async with running() as process:
+        device = process.device
+
+        async def start():
+            process.services = replace(process.services, subscriptions=SavedSubscriptions(tmp_path))
+            process.cameras = OnvifCameras(process.services, [], TenantNetworks({}))
+            await process.serve()
+
+        await start()
+        await until(lambda: any(tmp_path.glob("*.json")))
+        await process.cameras.close()
+        monkeypatch.setattr(device.events, "forget_subscriptions", lambda: None)
+        await device.close()  # ends the request that the stopped process has left open
+        await device.start()
+        device.clock_offset_s = -200
+        device.fire("line")
+        device.clock_offset_s, fired_us = 0, SystemClock().wall_us() - 200_000_000
+        await start()
+        await until(lambda: "line" in process.events)
+        assert process.events["line"].start_us == pytest.approx(fired_us, abs=60e6)
 
 
 @pytest.mark.asyncio

@@ -5,7 +5,7 @@ import logging
 import time
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -20,12 +20,14 @@ from kilocam.cameras.onvif import (
     OnvifDevice,
     OnvifFaultError,
     OnvifLoginError,
+    OnvifUnreachableError,
     OnvifUnsupportedError,
     read_profiles,
 )
 from kilocam.cameras.onvif.channel_filter import ChannelFilter
 from kilocam.cameras.onvif.detection_joiner import DetectionJoiner
 from kilocam.cameras.onvif.service.event_writer import CameraEventWriter
+from kilocam.cameras.onvif.service.saved_subscriptions import SavedSubscriptions
 from kilocam.cameras.onvif.subscription import PullPoint, SubscriptionBackoff
 from kilocam.cameras.types.card_fills import CardReport
 from kilocam.cameras.types.device_reports import DeviceReport
@@ -56,6 +58,7 @@ class OnvifServices:
     events: CameraEventWriter
     reports: DeviceReportSender
     report_clock_offset: Callable[[CameraKey, int], Awaitable[object]]
+    subscriptions: SavedSubscriptions = field(default_factory=SavedSubscriptions)
 
 
 class OnvifCamera:
@@ -64,6 +67,8 @@ class OnvifCamera:
     def __init__(self, assigned: AssignedCamera, services: OnvifServices) -> None:
         self.assigned = assigned
         self.services = services
+        self.is_released = False
+        """Set before it is cancelled, if no later process will want its detections."""
         self._device: OnvifDevice | None = None
         self._connected = asyncio.Event()
         self._was_refused = False
@@ -173,15 +178,33 @@ class OnvifCamera:
 
     async def _subscribe(self, device: OnvifDevice, channels: ChannelFilter) -> None:
         await asyncio.sleep(max(0, self._backoff.next_s - time.monotonic()))
+        await self._fetch_backlog(device, channels)
         subscription, began_s = PullPoint(device), time.monotonic()
         try:
             async with subscription:
                 try:
                     await self._pull(subscription, channels)
+                except OnvifUnreachableError:
+                    subscription.is_left = subscription.endpoint is not None
+                    raise
+                except asyncio.CancelledError:
+                    is_saved = subscription.endpoint is not None
+                    subscription.is_left = is_saved and not self.is_released
+                    raise
                 finally:  # before the wait for the end of the subscription
                     self._lose_subscription()
         finally:
             self._backoff.note_end(began_s, subscription.held_until_s)
+
+    async def _fetch_backlog(self, device: OnvifDevice, channels: ChannelFilter) -> None:
+        """Store what the camera has detected since its last subscription was interrupted."""
+        key, saved = self.assigned.key, self.services.subscriptions
+        if earlier := await saved.load(key, self.assigned.options.onvif_url):
+            async for found in PullPoint(device, earlier).take_backlog():
+                self._joiner.add(channels.select(found), self.services.clock.wall_us())
+                self.services.events.add(self._joiner.take_changes())
+            self._lose_subscription()
+            await saved.forget(key)
 
     async def _pull(self, subscription: PullPoint, channels: ChannelFilter) -> None:
         joiner, answer_count = self._joiner, 0
@@ -194,6 +217,9 @@ class OnvifCamera:
                 joiner.known_since_us = None
             self._publish_detections(is_subscribed=not problem, problem=problem)
             answer_count += 1
+            if endpoint := subscription.endpoint:
+                url = self.assigned.options.onvif_url
+                await self.services.subscriptions.save(self.assigned.key, url, endpoint)
             if answer_count > 1:  # a camera that fails after its initial states is not well
                 self._backoff.succeeded()
                 self._note_success(problem)
@@ -241,7 +267,12 @@ class OnvifCameras:
         self._networks = networks
         self._services = services
         self._tasks = tasks
-        self._running: dict[CameraKey, tuple[AssignedCamera, asyncio.Task[None]]] = {}
+        self._running: dict[CameraKey, tuple[OnvifCamera, asyncio.Task[None]]] = {}
+
+    async def close(self) -> None:
+        """Stop all work, and leave the subscriptions to the next process."""
+        await cancel_tasks([task for _, task in self._running.values()])
+        self._running.clear()
 
     async def assign(self, cameras: Iterable[AssignedCamera]) -> None:
         """Replace the cameras; those that have not changed are not disturbed."""
@@ -252,18 +283,22 @@ class OnvifCameras:
         }
         stale = [
             key
-            for key, (assigned, _) in self._running.items()
-            if key not in wanted or _settings(wanted[key]) != _settings(assigned)
+            for key, (camera, _) in self._running.items()
+            if key not in wanted or _settings(wanted[key]) != _settings(camera.assigned)
         ]
+        for key in stale:
+            self._running[key][0].is_released = True
         await cancel_tasks([self._running[key][1] for key in stale])
         for key in stale:
             del self._running[key]
             self._services.reports.remove(key)
+            await self._services.subscriptions.forget(key)
         for key in wanted.keys() - self._running.keys():
-            serve = partial(self._serve, OnvifCamera(wanted[key], self._services))
+            camera = OnvifCamera(wanted[key], self._services)
+            serve = partial(self._serve, camera)
             work = supervise(f"ONVIF of camera {key.camera}", serve, tenant=key.tenant)
             with self._networks.limit(key.tenant, restricted=wanted[key].restricted):
-                self._running[key] = wanted[key], asyncio.create_task(work, name=f"onvif {key}")
+                self._running[key] = camera, asyncio.create_task(work, name=f"onvif {key}")
 
     async def _serve(self, camera: OnvifCamera) -> None:
         async with asyncio.TaskGroup() as group:

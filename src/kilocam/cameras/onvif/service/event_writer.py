@@ -10,6 +10,7 @@ from pathlib import Path
 from pydantic import TypeAdapter, ValidationError
 
 from kilocam.core import KilocamError, RetryDelay, group_values
+from kilocam.core.failures import LastingFailure
 from kilocam.core.files import write_atomic
 from kilocam.events.kinds.analysis_results import ResultRejected
 from kilocam.events.kinds.reported_events import ReportedEvent
@@ -20,6 +21,7 @@ _MAX_BATCH_COUNT = 200
 _PAUSE_S = 0.1
 """Events that arrive in this time share a transaction."""
 _SAVE_S = 15.0
+_LOSS_SHOWN_S = 3600.0
 _JOURNAL_EVERY_S = 0.5
 _SPARE_LINE_COUNT = 1000
 
@@ -62,7 +64,7 @@ class CameraEventWriter:
                 self._waiting[event.id] = event
                 self._wake.set()
             else:
-                self.lost_count += 1
+                self._note_loss(event, f"{MAX_WAITING_COUNT} others wait for the database")
 
     async def run(self) -> None:
         """Store events until cancelled."""
@@ -88,6 +90,14 @@ class CameraEventWriter:
         if failure is not None:
             raise failure
 
+    def _note_loss(self, event: ReportedEvent, cause: str) -> None:
+        self.lost_count += 1
+        tenant, camera = event.key
+        failure = LastingFailure(
+            "onvif_failing", "cameras", "detections", tenant=tenant, camera=camera, after_s=0
+        )
+        failure.report(f"a detection of the camera was not stored: {cause}", valid_s=_LOSS_SHOWN_S)
+
     async def _store(self, events: Sequence[ReportedEvent]) -> None:
         try:
             async with asyncio.timeout(_SAVE_S):
@@ -97,7 +107,7 @@ class CameraEventWriter:
                 for event in events:
                     await self._store([event])
                 return
-            self.lost_count += 1
+            self._note_loss(events[0], str(error))
             _log.warning("camera %s: a detection cannot be stored: %s", events[0].key, error)
         for event in events:
             if self._waiting.get(event.id) is event:

@@ -15,6 +15,7 @@ from kilocam.cameras.onvif.service.cameras import OnvifCameras, OnvifServices
 from kilocam.cameras.onvif.service.card_filling import CardFilling
 from kilocam.cameras.onvif.service.event_writer import CameraEventWriter, EventJournal
 from kilocam.cameras.onvif.service.move_guard import MoveGuard
+from kilocam.cameras.onvif.service.saved_subscriptions import SavedSubscriptions
 from kilocam.cameras.onvif.service.view_watch import ViewWatch
 from kilocam.core import Clock, KilocamError, SystemClock
 from kilocam.core.database import TenantDatabase
@@ -56,6 +57,7 @@ async def main(child: RoleProcess) -> None:
             events=CameraEventWriter(ReportedEventStore(database, clock).save),
             reports=DeviceReportSender(),
             report_clock_offset=CameraFaultStore(database).report_clock_offset,
+            subscriptions=SavedSubscriptions(installation.data.root / "subscriptions"),
         )
         networks = TenantNetworks(installation.settings.security.tenant_networks)
         guard = MoveGuard(ControlLeases(database))
@@ -78,7 +80,7 @@ async def main(child: RoleProcess) -> None:
         try:
             await child.until_stopped(tasks)
         finally:
-            await cameras.assign(())
+            await cameras.close()
         with suppress(KilocamError, TimeoutError):
             async with asyncio.timeout(_LAST_EVENTS_S):
                 await services.events.flush()
