@@ -37,7 +37,7 @@ function Controls({ id, isMasked }: { id: string; isMasked: boolean }) {
       {controls.talk && <TalkButton {...{ id, onTrouble }} />}
       {recalls && <Presets {...{ id, controls, onTrouble }} />}
       {isMasked && (turns || recalls) && (
-        <p class="dim">{t("Masks do not turn with the camera: viewers may then see what they hide now.")}</p>
+        <p class="dim">{t("Masks do not turn with the camera: viewers get no picture until it is back.")}</p>
       )}
       <Trouble text={trouble} />
     </section>

@@ -5,6 +5,7 @@ import { Camera, api } from "../api";
 import { ImportedPicture, LastPicture, SnapshotView } from "./Stills";
 import { LiveVideo, PicturePlaceholder } from "./LiveView";
 import { Rect } from "./arrangement";
+import { TurnedAwayVeil } from "./TurnedAway";
 import { adviceOf, repairOf } from "../health/problemText";
 import { faultText, faultsOf, idleText, isImported, isRecording } from "./cameraState";
 import { useShared } from "../session";
@@ -56,6 +57,7 @@ export function CameraTile(given: TileProps) {
       {plays && stillsMs > 0 && (
         <SnapshotView id={id} width={stillWidth(mayPlay ? cellWidth : place.width)} everyMs={stillsMs} />
       )}
+      {plays && stillsMs > 0 && !isSharpened && <TurnedAwayVeil id={id} />}
       {plays && !stillsMs && <LiveVideo id={id} small={small} />}
       {isSharpened && <MainStream id={id} />}
       <a class="tile-link" href={`#/camera/${id}`} title={fault && adviceOf(fault)}>

@@ -6,6 +6,7 @@ import { MsePlayer } from "./msePlayer";
 import { WebrtcPlayer } from "./webrtcPlayer";
 import { IconButton } from "../ui/IconButton";
 import { ImportedPicture, SnapshotView } from "./Stills";
+import { TurnedAwayVeil } from "./TurnedAway";
 import { faultText, faultsOf, idleText, isAtSite, isImported, isRecording } from "./cameraState";
 import { formatMoment, formatBitrate, humanise } from "../format";
 import { useShared } from "../session";
@@ -59,6 +60,7 @@ function LiveStream({ id, near = false, sound = false, small = false, mainStream
     <div class="picture">
       <video ref={video} muted={!sound} autoplay playsInline data-testid={`live-${id}`} />
       {trouble && <div class="veil">{trouble}</div>}
+      {!trouble && <TurnedAwayVeil id={id} />}
     </div>
   );
 }

@@ -34,6 +34,7 @@ export { isCameraId } from "./address";
 import { ErasePanel } from "../erasing/ErasePanel";
 import { FilmSummary } from "../importing/FilmSummary";
 import { isImported } from "../live/cameraState";
+import { TurnedAwayNote } from "../live/TurnedAway";
 import { LastImport } from "../importing/ImportReport";
 
 type Props = {
@@ -47,6 +48,7 @@ export function CameraPage({ id, query, listed, silentSince }: Props) {
   const player = usePlayer(id, query);
   const { ids, camera, several, rules, clip } = player;
   const { session } = useShared();
+  const isMasked = rules.rules.some((rule) => rule.kind === "mask");
   usePlayerKeys(player);
   // A camera that was removed is not listed either, but its footage is there.
   if (listed && !camera && player.footage.trouble?.status === 404) return <NoCamera id={id} />;
@@ -61,9 +63,8 @@ export function CameraPage({ id, query, listed, silentSince }: Props) {
         {clip && <ClipPanel {...{ player, clip }} />}
         {player.explains && <WhyPanel player={player} />}
         {!several && <CameraFaults camera={camera} onSeek={player.playback.seek} />}
-        {player.playback.isLive && !several && !isImported(camera) && (
-          <CameraControls id={id} isMasked={rules.rules.some((rule) => rule.kind === "mask")} />
-        )}
+        {isMasked && <TurnedAwayNote id={id} at={player.playback.isLive ? undefined : player.playback.now} />}
+        {player.playback.isLive && !several && !isImported(camera) && <CameraControls {...{ id, isMasked }} />}
         {query.has("film") && player.film && <LastImport camera={id} from={player.film.from} />}
         <OpenedIncident event={player.event} />
         <EventPanel player={player} />
