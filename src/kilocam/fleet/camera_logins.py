@@ -7,7 +7,7 @@ mark these places.
 import re
 from urllib.parse import quote, unquote
 
-from kilocam.core.types.camera_url import redact_camera_url, url_login
+from kilocam.core.types.camera_url import redact_camera_url, url_login, url_scheme
 from kilocam.fleet.errors import InvalidField
 
 _NAMES = {"{user}": "user(?:name)?|usr|login", "{password}": "pass(?:word|wd)?|pwd"}
@@ -77,6 +77,17 @@ def share_login(url: str, detect_url: str, *, earlier_url: str = "") -> str:
     if any(own) and own != [*split_login(earlier_url)[1:]]:
         return detect_url
     return _insert(bare_sub, user, password)
+
+
+def keep_login(url: str, earlier_url: str) -> str:
+    """A changed address with the earlier one's login, unless it has its own.
+
+    The password goes to no other host, and is not sent with another protocol or less encryption.
+    """
+    bare_earlier, user, password = split_login(earlier_url)
+    scheme = url_scheme(bare_earlier)
+    is_same = url_host(url) == url_host(bare_earlier) and url_scheme(url) in (scheme, f"{scheme}s")
+    return with_login(url, user, password) if user and is_same and "@" not in url else url
 
 
 def url_host(url: str) -> str:

@@ -12,7 +12,7 @@ from kilocam.core.names import NamedCamera
 from kilocam.core.settings import MAX_RETENTION_US, MAX_WEIGHT, MIN_WEIGHT
 from kilocam.core.types.camera_options import CameraOptions
 from kilocam.fleet.camera_details import CameraDetails
-from kilocam.fleet.camera_logins import share_login, split_login
+from kilocam.fleet.camera_logins import keep_login, share_login, split_login
 from kilocam.fleet.camera_urls import check_camera_url
 from kilocam.fleet.errors import DecryptionFailed, InvalidField, InvalidFleetRequest, missing_camera
 from kilocam.fleet.keys.address_cipher import AddressCipher
@@ -167,6 +167,8 @@ class CameraRows:
         # `Any`: str or UNSET.
         if wanted is UNSET or (wanted and wanted == row[name]):
             return self._decrypted(row, name)
+        with suppress(DecryptionFailed):  # new addresses are the remedy for a lost key
+            return keep_login(str(wanted), self._decrypted(row, name))
         return str(wanted)
 
     def _decrypted(self, row: Row, name: str) -> str:

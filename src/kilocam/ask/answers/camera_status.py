@@ -17,6 +17,7 @@ from kilocam.ask.text_format import (
 from kilocam.ask.types import Reply, Suggestion
 from kilocam.ask.wording.event_text import english_or, name_class, quote, quote_all
 from kilocam.core.languages import translate, translate_count, translate_term
+from kilocam.core.types.reported_status import OFF_STATE
 from kilocam.events.types import Event
 
 _MAX_SHOWN = 20
@@ -112,6 +113,8 @@ def describe_fault(fault: Event) -> str:
 def _describe_camera(camera: CameraState) -> str:
     if not camera.is_live:
         return translate("{camera} only has imported footage", camera=format_camera(camera.id))
+    if camera.state == OFF_STATE:
+        return translate("{camera} is switched off", camera=format_camera(camera.id))
     text = f"{format_camera(camera.id)} {translate_term('state', camera.state, camera.state)}"
     if camera.since_us:
         text += " " + translate("since {time}", time=format_clock_with_zone(camera.since_us))

@@ -24,7 +24,7 @@ from kilocam.ask.reads.types import (
 )
 from kilocam.core import DAY_US, CameraKey, Gap, GapCause, Span, now_us
 from kilocam.core.types.camera_rules import KINDS, KINDS_WITHOUT_HITS
-from kilocam.core.types.reported_status import CameraStatusSource
+from kilocam.core.types.reported_status import OFF_STATE, CameraStatusSource
 from kilocam.events import (
     BackfillRequestStore,
     Event,
@@ -178,9 +178,8 @@ class LocalReads:
         statuses = await self.sources.statuses.figures()
 
         def add(camera: CameraState) -> CameraState:
-            if not (
-                camera.is_live and (status := statuses.get(CameraKey(self._tenant, camera.id)))
-            ):
+            status = statuses.get(CameraKey(self._tenant, camera.id))
+            if status is None or not camera.is_live or camera.state == OFF_STATE:
                 return camera
             reason = redact_urls_for(self.caller, status.reason)
             return replace(camera, state=status.state, since_us=status.since_us, reason=reason)

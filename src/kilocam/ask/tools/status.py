@@ -22,6 +22,7 @@ from kilocam.ask.types import CameraCoverage
 from kilocam.core import DAY_US, MINUTE_US, Span
 from kilocam.core.languages import translate
 from kilocam.core.problem_kinds import describe_problem
+from kilocam.core.types.reported_status import OFF_REASON, OFF_STATE
 
 _MAX_PROBLEMS, _MAX_GAPS = 10, 3
 
@@ -59,7 +60,8 @@ async def read_status(evidence: Evidence, given: StatusArguments, _limit_s: floa
         first_us = oldest.get(each.id)
         first = f"oldest footage {evidence.name_moment(first_us)}" if first_us else "no footage"
         gaps = _describe_gaps(evidence, coverage.get(each.id))
-        lines.append(f"{each.id}: {each.state}{since}; {first}; {gaps}")
+        state = OFF_REASON if each.state == OFF_STATE else each.state
+        lines.append(f"{each.id}: {state}{since}; {first}; {gaps}")
     problems = [e for e in await data.problems() if not e.camera or e.camera in wanted]
     titles = [
         join_parts(describe_problem(e.kind).title, e.camera and f"({format_camera(e.camera)})")

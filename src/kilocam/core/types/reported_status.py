@@ -12,6 +12,8 @@ OFFLINE_AFTER_US = 30 * SECOND_US
 
 UNREPORTED = "no recorder has reported it yet"
 """Reason for the state `unknown`."""
+OFF_STATE = "off"
+OFF_REASON = "switched off"
 IMPORTED_STATE = "imported"
 """Of a camera without an address."""
 IMPORTED_REASON = "it has no address, only imported footage"

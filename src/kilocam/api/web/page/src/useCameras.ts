@@ -73,7 +73,7 @@ export function useCameras(): [CameraListState, () => void] {
             groups: [],
             labels: [],
             ...camera,
-            status: states.get(camera.id) ?? stateWithoutReport(camera),
+            status: (!isSwitchedOff(camera) && states.get(camera.id)) || stateWithoutReport(camera),
           }))
           .sort((a, b) => collator.compare(a.name, b.name));
         heardAt = Date.now();
@@ -95,6 +95,9 @@ export function useCameras(): [CameraListState, () => void] {
   return [fleet, () => setRound((was) => was + 1)];
 }
 
+/** The last report of its recorder may be older than the switch. */
+const isSwitchedOff = ({ enabled }: Partial<Camera>): boolean => enabled === false;
+
 /** No recorder reports a camera without an address. */
 const stateWithoutReport = (camera: Partial<Camera>): Camera["status"] =>
   camera.has_address === false ? camera.status! : unreported(camera);
@@ -102,7 +105,7 @@ const stateWithoutReport = (camera: Partial<Camera>): Camera["status"] =>
 const unreported = ({ enabled = true }: Partial<Camera>): Camera["status"] => ({
   state: enabled ? "unknown" : "off",
   since: null,
-  reason: enabled ? t("no recorder has reported it yet") : t("Recording is off"),
+  reason: enabled ? t("no recorder has reported it yet") : t("Switched off"),
   bitrate_bps: 0,
   fps: 0,
   last_packet_at: null,

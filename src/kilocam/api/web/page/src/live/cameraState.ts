@@ -50,7 +50,7 @@ export const faultText = ({ kind, since }: Fault): string =>
 
 /** For a camera without fault and without video. */
 export const idleText = (camera: Camera): string =>
-  isImported(camera) ? t("Imported footage") : isOff(camera) ? t("Recording is off") : t("Connecting…");
+  isImported(camera) ? t("Imported footage") : isOff(camera) ? t("Switched off") : t("Connecting…");
 
 export function faultsFirst(cameras: Camera[]): Camera[] {
   const ranks = new Map(cameras.map((each) => [each, rankOf(faultsOf(each)[0]?.kind ?? "")]));

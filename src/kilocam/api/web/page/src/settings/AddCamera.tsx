@@ -26,19 +26,32 @@ function loginIn(url: string): Login {
   return user ? { user: decode(user), password: decode(password) } : {};
 }
 
+/** What the fields say now. `untested` is the address to store without a test. */
+function typedAddress({ text }: Values) {
+  const [url, brand] = [text("url").trim(), text("brand")];
+  const login = { user: text("user"), password: text("password") };
+  const whole = { url: url.includes("://") ? url : `rtsp://${url}`, ...login };
+  const hasPath = /:\/\/[^/]+\/./.test(whole.url);
+  // Without a path or a brand, the address of the stream is still unknown.
+  const isKnown = hasPath ? !url.endsWith("/device_service") : brand || url.includes("://");
+  const untested: Address | undefined = isKnown ? { ...whole, brand: hasPath ? "" : brand } : undefined;
+  return { url, brand, login, whole, untested };
+}
+
 function AddCamera() {
   const [isDiscovering, setDiscovering] = useState(false);
   const [tested, setTested] = useState<NewCamera>();
-  const [failed, setFailed] = useState<Address>();
+  const [hasFailed, setFailed] = useState(false);
   const [site, setSite] = useState("");
   const brands = useLoad(() => api("list_brands", {})).data?.items ?? [];
   const nameOf = useCameraName();
-  const test = async ({ text }: Values) => {
-    const [url, brand] = [text("url").trim(), text("brand")];
-    const login = { user: text("user"), password: text("password") };
-    const whole = { url: url.includes("://") ? url : `rtsp://${url}`, ...login };
-    const hasPath = /:\/\/[^/]+\/./.test(whole.url);
+  const test = async (values: Values) => {
+    const { url, brand, login, whole, untested } = typedAddress(values);
     previous.brand = brand;
+    if (values.has("anyway")) {
+      if (!untested) throw ApiError.at("url", t("Type the whole address of the stream, or choose the brand."));
+      return setTested({ address: untested });
+    }
     try {
       const found = await api("find_streams", { url, brand, site, ...login });
       const [same] = found.same_as;
@@ -46,9 +59,7 @@ function AddCamera() {
         throw ApiError.at("url", t("This camera is here already, as “{0}”. Check the address.", nameOf(same)));
       setTested({ address: found.searched ? { url: found.url, ...login, ...loginIn(url) } : whole, found });
     } catch (error) {
-      // Without a path or a brand, the address of the stream is still unknown.
-      const isKnown = hasPath ? !url.endsWith("/device_service") : brand || url.includes("://");
-      setFailed(isKnown ? { ...whole, brand: hasPath ? "" : brand } : undefined);
+      setFailed(!!untested);
       throw error;
     }
   };
@@ -58,13 +69,7 @@ function AddCamera() {
     <Form
       submit={t("Test the camera")}
       onSubmit={test}
-      beside={
-        failed && (
-          <button type="button" onClick={() => setTested({ address: failed })}>
-            {t("Add it anyway")}
-          </button>
-        )
-      }
+      beside={hasFailed && <button name="anyway">{t("Add it anyway")}</button>}
     >
       <SiteField site={site} onSite={setSite} />
       <div class="bar">

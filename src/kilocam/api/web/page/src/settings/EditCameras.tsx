@@ -1,5 +1,6 @@
 // Changes one camera or many, with undo.
-import { api } from "../api";
+import { useRef } from "preact/hooks";
+import { ApiError, api } from "../api";
 import {
   GroupsField,
   KeepField,
@@ -77,6 +78,15 @@ function changeOf(values: Values, initial: Record<string, string>): Change {
   return { ...Object.fromEntries(changed), ...(all.user || all.password ? { url: all.url } : {}) };
 }
 
+const placeOf = (url: string) => /^([^/]*):\/\/(\[[^\]]*\]|[^/:?#]*)/.exec(url.toLowerCase())?.slice(1) ?? [];
+
+/** As the server's `keep_login` decides: it stays for the same host, with the same scheme or its encrypted form. */
+function losesLogin({ url, user }: Change, before?: string): boolean {
+  if (!url || !before || user || url.includes("@")) return false;
+  const [[scheme, host], [oldScheme, oldHost]] = [placeOf(url), placeOf(before)];
+  return host !== oldHost || ![oldScheme, `${oldScheme}s`].includes(scheme);
+}
+
 /** Its own days and its groups decide how long the footage of a camera stays. */
 const retentionChanges = (cameras: CameraOut[], change: Change, valuesOf: (camera: CameraOut) => Change) =>
   "keep" in change || "groups" in change
@@ -116,6 +126,7 @@ export function EditCameras({ cameras }: { cameras: CameraOut[] }) {
 
 function CameraForm({ cameras }: { cameras: CameraOut[] }) {
   const { reloadCameras } = useShared();
+  const askedFor = useRef<string | undefined>(undefined);
   const single = cameras.length === 1;
   const initial = single ? textsOf(cameras[0]!) : {};
   const declared = cameras.some((camera) => camera.declared);
@@ -134,6 +145,10 @@ function CameraForm({ cameras }: { cameras: CameraOut[] }) {
   };
   const save = async (values: Values) => {
     const change = changeOf(values, initial);
+    if (losesLogin(change, initial.url) && askedFor.current !== change.url) {
+      askedFor.current = change.url;
+      throw ApiError.at("user", t("The stored login is not sent to this address. Type it again, or save again if the camera needs none."));
+    }
     const changesSiteKeep = "keep" in change && cameras.some(isSetUpAtSite);
     if (changesSiteKeep) confirmSiteLoss();
     await confirmLoss(retentionChanges(cameras, change, () => change));
@@ -193,7 +208,7 @@ function CameraForm({ cameras }: { cameras: CameraOut[] }) {
             initial={initial.url}
             hint={
               hasAddress
-                ? t("If you change address or login, type both user and password again.")
+                ? t("The login stays while the host is the same. To change it, type both user and password.")
                 : t("It has only imported footage. With an address, Kilocam also records it.")
             }
             required={hasAddress}
