@@ -201,7 +201,7 @@ async def test_restarted_camera_is_subscribed_again_and_not_relied_on_meanwhile(
 async def test_detections_of_a_network_outage_are_fetched_afterwards(monkeypatch):
     async with running() as process:
         device = process.device
-        await process.serve()
+        await process.serve(camera_events="trigger")
         await until(lambda: process.report.is_relied_on)
         monkeypatch.setattr(device.events, "forget_subscriptions", lambda: None)
         await device.close()
