@@ -27,7 +27,7 @@ from kilocam.core import KilocamError, format_time
 from kilocam.core.names import NamedCamera
 from kilocam.core.tracing import child_span
 from kilocam.core.types.plates import KnownPlates
-from kilocam.core.types.reported_status import IMPORTED_STATE, UNREPORTED
+from kilocam.core.types.reported_status import IMPORTED_STATE, OFF_REASON, OFF_STATE, UNREPORTED
 from kilocam.events import (
     DayNotStored,
     Event,
@@ -423,13 +423,14 @@ class CallerData:
 
 
 def _camera_state(camera: Camera, names: NamedCamera) -> CameraState:
+    state, reason = ("unknown", UNREPORTED) if camera.enabled else (OFF_STATE, OFF_REASON)
     return CameraState(
         id=camera.id,
         name=names.name,
         groups=names.groups,
         created_us=camera.created_us,
-        state="unknown" if camera.has_address else IMPORTED_STATE,
-        reason=UNREPORTED if camera.has_address else "",
+        state=state if camera.has_address else IMPORTED_STATE,
+        reason=reason if camera.has_address else "",
     )
 
 

@@ -28,6 +28,7 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.access import Caller
 from kilocam.fleet.access.tenant_reach import NetworkGuard, address_check
+from kilocam.fleet.camera_naming import check_name_is_free, free_id
 from kilocam.fleet.removed_cameras import choose_camera_id
 
 DetectUrl = Annotated[
@@ -164,8 +165,14 @@ class CameraEditor:
     async def store_new(self, caller: Caller, given: AddCamera) -> Camera:
         """Add a camera; its groups apply after the next refresh of the users."""
         removed = await self.fleet.removed_cameras(caller.tenant)
+        id_ = given.choose_id(removed)
+        others = {each.id: each for each in await self.fleet.camera_names(caller.tenant)}
+        if given.name:
+            check_name_is_free(others.values(), given.name, given.groups)
+        if not given.id and id_ in others:  # that camera has another name now
+            id_ = free_id(id_, {*others, *removed})
         camera = CameraInput(
-            id=given.choose_id(removed),
+            id=id_,
             url=given.full_url(),
             detect_url=share_login(given.full_url(), given.detect_url),
             transport=given.transport,
@@ -196,6 +203,11 @@ class CameraEditor:
             raise InvalidField("url", "a new login or brand needs the address, too")
         change = _change(given)
         described = {name: getattr(given, name) for name in _DETAILS & changed}
+        if "name" in changed:
+            others = {each.id: each for each in await self.fleet.camera_names(caller.tenant)}
+            if (own := others.pop(given.id, None)) and given.name != own.name:
+                groups = given.groups if "groups" in changed else own.groups
+                check_name_is_free(others.values(), given.name or given.id, groups)
         if described and change == CameraChange():  # also for cameras of the settings file
             camera = await self.fleet.camera(caller.tenant, given.id)
         else:

@@ -16,6 +16,8 @@ from kilocam.core.types.camera_options import CameraOptions
 from kilocam.core.types.reported_status import (
     IMPORTED_REASON,
     IMPORTED_STATE,
+    OFF_REASON,
+    OFF_STATE,
     UNREPORTED,
     CameraStatusSource,
     ReportedCameraStatus,
@@ -171,6 +173,7 @@ _NO_DETAILS = CameraDetails(id="")
 _UNKNOWN = CameraStatusOut(
     state="unknown", since=None, reason=UNREPORTED, bitrate_bps=0, fps=0.0, last_packet_at=None
 )
+_OFF = _UNKNOWN.model_copy(update={"state": OFF_STATE, "reason": OFF_REASON})
 _WITHOUT_ADDRESS = _UNKNOWN.model_copy(update={"state": IMPORTED_STATE, "reason": IMPORTED_REASON})
 
 
@@ -398,7 +401,10 @@ def _camera_out(
     extent: ImportedExtent | None,
 ) -> CameraOut:
     status = _UNKNOWN if figures is None else _status_out(caller, figures)
-    status = status if camera.has_address else _WITHOUT_ADDRESS
+    if not camera.has_address:
+        status = _WITHOUT_ADDRESS
+    elif not camera.enabled and status.state != IMPORTED_STATE:  # a site's film is off here
+        status = _OFF
     return CameraOut(
         id=camera.id,
         name=details.name or camera.id,
