@@ -47,8 +47,7 @@ _MAX_LIST_BYTES = 8 << 20
 """OpenRouter describes hundreds of models."""
 _BUSY_WAITS_US = (500_000, 1_500_000)
 """Before each repetition, if a busy endpoint names no time. Used-up credit looks the same."""
-_DECLINED_FINISHES = ("content_filter", "refusal")
-_BROKEN_FINISHES = (*_DECLINED_FINISHES, "abort", "error")
+_BROKEN_FINISHES = ("content_filter", "refusal", "abort", "error")
 _ONE_PICTURE_US = HOUR_US
 """Then several are tried again: the failure may have had another cause."""
 
@@ -130,10 +129,7 @@ class LanguageModel:
     async def _ask(self, question: PictureQuestion) -> str:
         completion = await self._complete(build_picture_request(self.endpoint.model, question))
         self.may_drop_pictures = lacks_picture(question.text, completion.prompt_tokens)
-        has_declined = completion.finish.startswith(_DECLINED_FINISHES)
-        if not (has_declined or completion.message.get("refusal")) and (
-            answer := drop_asides(self._text(completion))
-        ):
+        if not completion.is_declined and (answer := drop_asides(self._text(completion))):
             return answer
         raise self._error(LlmFailure.DECLINED, "declined to say what pictures show")
 
@@ -199,10 +195,9 @@ class LanguageModel:
                 if not is_call_unreadable(str(error)):
                     raise
                 completion = Completion(finish="", message={"tool_calls": [{}]})
-            if (read := completion.prompt_tokens) and self._context.has_dropped(
-                messages, tools, read
-            ):
-                self._health.report_short_context(read)
+            read_tokens = completion.prompt_tokens
+            if read_tokens and self._context.has_dropped(messages, tools, read_tokens):
+                self._health.report_short_context(read_tokens)
             if completion.is_only_reasoning:
                 raise self._no_answer_error(completion)
             if completion.is_truncated or completion.finish.startswith(_BROKEN_FINISHES):

@@ -33,6 +33,12 @@ class Completion:
         return self.finish in ("length", "max_tokens", "model_length")
 
     @property
+    def is_declined(self) -> bool:
+        """Whether the endpoint marks the answer as a refusal, or a filter has ended it."""
+        is_filtered = self.finish.startswith(("content_filter", "refusal"))
+        return is_filtered or bool(self.message.get("refusal"))
+
+    @property
     def is_only_reasoning(self) -> bool:
         """Whether the answer reached its maximum length before its text began."""
         content = self.content or ""

@@ -30,6 +30,12 @@ _REFUSAL = re.compile(
     r"|\b(?:this|that|your|the) request\b|\b(?:content|usage|safety) (?:polic|guideline|filter)",
     re.IGNORECASE,
 )
+_FIRST_APOLOGY = re.compile(
+    r"(?:(?:I'm|I’m|I am|my|es|je suis) )?(?:sorry|I apologi[sz]e|apologies|entschuldigung"
+    r"|tut mir leid|lo siento|disculp\w+|perdón|désolée?|mi dispiace|desculpe)"
+    r"(?: (?:for|für|por|pour) [^\d,.!\[]{1,40})?[,.!:] +(?:but |aber |pero |mais )?",
+    re.IGNORECASE,
+)
 _COURTESY = re.compile(
     r"\b(?:let me know|feel free|anything else\?|would you like|I can (?:help|describe|offer))"
     r"|^(?:sure|certainly|of course|okay)[.!]$|\bhere(?:'s| is| are)\b.*:\W*$",
@@ -74,6 +80,14 @@ def drop_asides(text: str) -> str:
     if has_refused and not re.search(r"\b(?:an?|the|he|she|they) ", rest, re.IGNORECASE):
         return ""  # only English tells the reasons of a refusal from an answer beside it
     return rest if any(map(str.isalnum, rest)) else ""
+
+
+def drop_apology(text: str) -> str:
+    """Return a text without the apology with which its first sentence begins."""
+    if not (found := _FIRST_APOLOGY.match(text)):
+        return text
+    rest = text[found.end() :]
+    return rest[:1].upper() + rest[1:]
 
 
 def is_refusal(sentence: str) -> bool:

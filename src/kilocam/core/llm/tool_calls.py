@@ -9,6 +9,7 @@ from contextlib import suppress
 from kilocam.core.llm.chat import ChatAnswer, Message, ToolCall
 from kilocam.core.llm.completion import Completion, clean_json
 from kilocam.core.llm.markup import extract_answer
+from kilocam.core.llm.refusals import drop_apology
 from kilocam.core.llm.responses import REASONING_ITEMS
 
 MAX_CALLS = 16
@@ -41,7 +42,7 @@ def parse_turn(completion: Completion, earlier: Sequence[Message], token_count: 
     Only the calls count, not the finish reason: some servers say `stop` with calls.
     """
     content = completion.content if isinstance(completion.content, str) else ""
-    text = extract_answer(content)
+    text = drop_apology(extract_answer(content))
     entries = _entries(completion.message)
     if "malformed_function_call" in completion.finish and not entries:
         entries = [{"extra_content": _NO_SIGNATURE}]

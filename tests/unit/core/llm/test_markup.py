@@ -48,10 +48,11 @@ def test_unfinished_thought_is_no_answer(text):
     assert extract_answer(text) == ""
 
 
-def test_turn_has_no_thoughts_but_keeps_a_call():
+def test_turn_has_no_thoughts_or_apology_but_keeps_a_call():
     def turn(content):
         return parse_turn(Completion(finish="stop", content=content), [], 0)
 
     thought = '<|channel>thought\n{"name": "find", "arguments": {}}<channel|>'
     assert turn(f"{thought}3 cars [r1].<turn|>").text == "3 cars [r1]."
+    assert turn("I apologize for the mistake, but it was 3 [r1].").text == "It was 3 [r1]."
     assert [each.name for each in turn(f"{thought}<function=count>").calls] == ["count"]

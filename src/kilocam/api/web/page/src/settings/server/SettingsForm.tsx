@@ -40,7 +40,7 @@ export function SettingsForm({ name, fields, isShared, onSaved }: Given) {
     if (values.has("test") || isShared) {
       const { items } = await streamed("test_settings", { form: name, changes }, leaving.signal);
       failedChanges.current = items.every(({ ok }) => ok) ? undefined : JSON.stringify(changes);
-      return setChecks(items.toSorted((a, b) => Number(a.ok) - Number(b.ok)));
+      return setChecks([...items].sort((a, b) => Number(a.ok) - Number(b.ok)));
     }
     await api("change_settings", changes);
     onSaved(failedChanges.current === JSON.stringify(changes));
