@@ -100,7 +100,6 @@ async def main(child: RoleProcess) -> None:
             load_zone,
             public_url=settings.http.public_url,
             load_cameras=fleet.camera_names,
-            load_masks=fleet.rules.masks_by_camera,
             load_sites=SiteDirectory(database).sites,
         )
         loop = _ControlLoop(
