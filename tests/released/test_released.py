@@ -25,12 +25,28 @@ def code_surface():
     return {}
 
 
+ANNOUNCED_KINDS = {
+    "=import_footage", "=analyse_import", "=shift_imported_footage", "=erase_footage",
+    "=state_history",
+}  # fmt: skip
+"""Of operations. The changelog tells programs to accept them; releases showed other kinds."""
+
+
+def without_announced_kinds(value):
+    if isinstance(value, dict):
+        return {name: without_announced_kinds(each) for name, each in value.items()}
+    if isinstance(value, list) and "=look_again" in value:
+        return [each for each in value if each not in ANNOUNCED_KINDS]
+    return value
+
+
 def test_nothing_public_disappears_or_changes_its_type(release, server, code_surface):
     surfaces = [json.loads(file.read_text()) for file in (release / FILE.name, FILE)]
     if not code_surface:
         code_surface.update(describe_code(server))
     metrics = [name for each in surfaces for name in each["metrics"]]
     present = code_surface | describe_processes(server, metrics)
+    present = without_announced_kinds(present)
     assert [loss for each in surfaces for loss in losses(each, present)] == []
 
 

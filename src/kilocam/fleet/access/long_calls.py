@@ -29,15 +29,8 @@ from kilocam.fleet.access.problem import Problem
 KINDS = (
     "look_again", "keep_footage", "export", "fetch_footage", "apply_rule", "import_cameras",
     "add_model", "resend_dead_letters", "analyse_windows", "erase_tenant", "move_tenant",
+    IMPORT_KIND, "analyse_import", SHIFT_KIND, ERASE_KIND, HISTORY_KIND,
 )  # fmt: skip
-_SHOWN_KINDS = {
-    HISTORY_KIND: "apply_rule",
-    IMPORT_KIND: "fetch_footage",
-    SHIFT_KIND: "fetch_footage",
-    ERASE_KIND: "apply_rule",
-    "analyse_import": "analyse_windows",
-}
-"""Released clients accept only `KINDS`, so a later kind is shown as the nearest of them."""
 type Prepare[In: BaseModel] = Callable[[Caller, In], Awaitable[NewOperation]]
 """Checks an input quickly, and makes the order."""
 
@@ -63,9 +56,7 @@ class OperationStatus(ApiModel):
     ]
     created: str
     updated: str
-    exact_kind: Annotated[
-        str, Field(description="Like `kind`, with newer kinds too, such as `import_footage`.")
-    ] = ""
+    exact_kind: Annotated[str, Field(description="The same as `kind`.")] = ""
 
 
 class _CentralActor(BaseModel):
@@ -83,7 +74,7 @@ def operation_status(record: OperationRecord) -> OperationStatus:
     """An operation as clients see it."""
     return OperationStatus(
         id=record.id,
-        kind=_SHOWN_KINDS.get(record.kind, record.kind),
+        kind=record.kind,
         exact_kind=record.kind,
         title=record.title,
         state=record.state,
