@@ -9,6 +9,7 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, endpoint
+from kilocam.api.endpoints.footage.missing_footage import MissingFootage, find_missing_footage
 from kilocam.api.view_params import FisheyeParams, ViewParams
 from kilocam.core import HOUR_US, CameraKey, Gap, Span, format_time, now_us
 from kilocam.core.operations import NewOperation
@@ -280,8 +281,7 @@ class FootageEndpoints(EndpointSet):
         async with self._explain_gaps(caller, stream, given.start, given.end):
             made = await self._playback.clip(stream, given.start, given.end, shown)
         headers = file_headers(given.id, given.start, self._zone_of(caller.tenant))
-        if made.left_out:
-            headers["Kilocam-Left-Out"] = header_text("; ".join(made.left_out))
+        headers |= _left_out((await self._find_missing(stream, given)).note, *made.left_out)
         body = guard(made.chunks)
 
         async def sized() -> SizedBody | None:
@@ -318,11 +318,14 @@ class FootageEndpoints(EndpointSet):
         async with self._explain_gaps(
             caller, key, max(given.start, given.end - MAX_FOOTAGE_US), given.end
         ):
+            if (missing := await self._find_missing(key, given)).is_all:
+                raise PlaybackError(f"camera {key.camera!r} has no footage in this time")
             made = await self._playback.timelapse(
                 key, given.start, given.end, given.seconds, given.shown(view)
             )
         body = guard(made.chunks)
         headers = file_headers(f"{given.id}_timelapse", given.start, self._zone_of(caller.tenant))
+        headers |= _left_out(missing.note, *made.left_out)
 
         async def sized() -> SizedBody | None:
             file = await self._playback.timelapse_file(
@@ -339,6 +342,10 @@ class FootageEndpoints(EndpointSet):
             file_name=self._name_file(caller, given),
             progress=lambda _: made.progress.made_s / given.seconds,
         )
+
+    async def _find_missing(self, key: CameraKey, given: RangeIn) -> MissingFootage:
+        span = Span(start_us=given.start, end_us=given.end)
+        return await find_missing_footage(self._playback, key, span)
 
     async def _stream(
         self, key: CameraKey, view: ViewOptions, given: ClipIn | PlaylistIn, end_us: int
@@ -387,6 +394,12 @@ class FootageEndpoints(EndpointSet):
             if found.away:
                 reason = f": it was recorded, but {found.away[0].detail}"
             raise _no_footage(caller, f"{error}{reason}", gaps) from None
+
+
+def _left_out(*notes: str) -> dict[str, str]:
+    """The header that says what a file lacks, if it lacks anything."""
+    text = "; ".join(filter(None, notes))
+    return {"Kilocam-Left-Out": header_text(text)} if text else {}
 
 
 def _sized(file: ClipFile | None, guard: _Guard) -> SizedBody | None:

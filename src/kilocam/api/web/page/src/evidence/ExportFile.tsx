@@ -1,7 +1,7 @@
 // Lets the server make a long file, and shows the progress of that and of saving.
 import { Download } from "lucide-preact";
 import { useEffect, useState } from "preact/hooks";
-import { api, urlOf } from "../api";
+import { ApiError, api, urlOf } from "../api";
 import { withBase } from "../basePath";
 import { t } from "../i18n";
 import { OperationStatus, Operations } from "../operations";
@@ -9,6 +9,9 @@ import { runOperation } from "../operations/runOperation";
 import { attempt, closeDialog, openDialog } from "../ui/Dialog";
 import { Trouble } from "../ui/Form";
 import { IconButton } from "../ui/IconButton";
+
+/** A direct download would get the same answer, such as "no footage". It only helps where the file cannot be stored. */
+const REFUSALS = [400, 403, 404, 410, 415, 422];
 
 type Name = "get_clip" | "get_timelapse" | "export_case";
 type Wanted<N extends Name> = { name: N; given: Operations[N][0] };
@@ -33,11 +36,11 @@ export const FileProgress = ({ status }: { status?: OperationStatus }) => (
 
 function ExportFile<N extends Name>({ name, given }: Wanted<N>) {
   const [status, setStatus] = useState<OperationStatus>();
-  const [end, setEnd] = useState<{ url?: string; trouble: string }>();
+  const [end, setEnd] = useState<{ url?: string; trouble: string; isRefused?: boolean }>();
   useEffect(() => {
     runOperation(name, given, (_, now) => setStatus(now)).then(
       ({ url, left_out }) => setEnd({ url: String(url), trouble: String(left_out) }),
-      ({ message }: Error) => setEnd({ trouble: message }),
+      ({ message, status }: ApiError) => setEnd({ trouble: message, isRefused: REFUSALS.includes(status) }),
     );
   }, []);
   return (
@@ -46,7 +49,9 @@ function ExportFile<N extends Name>({ name, given }: Wanted<N>) {
       {end?.url && name === "get_timelapse" && <video src={withBase(end.url)} controls autoplay muted playsInline />}
       {end?.url && <p>{t("The file is ready. It stays in Operations for a day.")}</p>}
       <div class="bar">
-        {end ? (
+        {end?.isRefused ? (
+          <button onClick={closeDialog}>{t("Close")}</button>
+        ) : end ? (
           <IconButton
             class="main"
             icon={Download}

@@ -19,7 +19,7 @@ import { ErasureReport } from "../erasing/ErasureReport";
 import { ImportReport } from "../importing/ImportReport";
 import { isImport, waitingText } from "../importing/waiting";
 
-const kindNames = (): Record<OperationStatus["kind"], string> & Record<string, string> => ({
+const kindNames = (): Record<OperationStatus["kind"], string> => ({
   look_again: t("Detect more classes in the past"),
   keep_footage: t("Save footage"),
   export: t("Export"),
@@ -34,6 +34,8 @@ const kindNames = (): Record<OperationStatus["kind"], string> & Record<string, s
   import_footage: t("Import videos"),
   shift_imported_footage: t("Correct the time"),
   erase_footage: t("Erase footage"),
+  analyse_import: t("Import videos"),
+  state_history: t("Apply a rule to the past"),
 });
 
 function stateName(operation: OperationStatus): string {
@@ -45,7 +47,7 @@ function stateName(operation: OperationStatus): string {
 /** The operations, read again every `openMs` while one is open, else every `idleMs` (0: never). An import stands for its analysis. */
 function useOperations(openMs: number, idleMs: number) {
   const loaded = useLoad(
-    async () => ((await api("list_operations", { kind: "all" })).items as OperationStatus[]).filter((each) => each.exact_kind !== "analyse_import"),
+    async () => ((await api("list_operations", { kind: "all" })).items as OperationStatus[]).filter((each) => each.kind !== "analyse_import"),
     [],
     (items) => (items?.some(isOpen) ? openMs : idleMs),
   );
@@ -84,12 +86,11 @@ export function OperationsPage() {
 }
 
 function OperationRow({ operation }: { operation: OperationStatus }) {
-  const { id, title, actor, created, state, progress, problem, cameras } = operation;
-  const kind = operation.exact_kind || operation.kind;
-  const { url, link } = operation.result as { url?: string; link?: string };
+  const { id, title, actor, created, state, progress, problem, cameras, kind } = operation;
+  const { url, link, left_out } = operation.result as { url?: string; link?: string; left_out?: string };
   const known = useShared().cameras;
   const camera = cameras.length === 1 && known.find((each) => each.id === cameras[0])?.name;
-  const name = kindNames()[kind] ?? kindNames()[operation.kind] ?? kind;
+  const name = kindNames()[kind] ?? kind;
   const facts = new Set([camera && title === cameras[0] ? "" : title, camera, formatWhen(Date.parse(created)), actor].filter(Boolean));
   const cancel = attempt(async () => {
     await api("cancel_operation", { id });
@@ -109,6 +110,7 @@ function OperationRow({ operation }: { operation: OperationStatus }) {
             <ErasureReport result={operation.result as ErasureResult} />
           </details>
         )}
+        {kind === "export" && left_out && <p class="operation-problem">{left_out}</p>}
         {problem && <p class="operation-problem">{localTimes(String(problem.detail))}</p>}
       </div>
       <b>{stateName(operation)}</b>
