@@ -64,7 +64,7 @@ class ImportedRanges:
                 await request_partitions(self._database, day)
 
     async def remove(self, key: CameraKey, span: Span) -> None:
-        """Forget the ranges that end in a time, as their footage has moved or is erased."""
+        """Forget a time, as its footage has moved."""
         async with locked_transaction(self._database, key) as transaction:
             await transaction.execute(_SQL["remove"], *key, span.start_us, span.end_us)
 

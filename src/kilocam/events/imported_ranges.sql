@@ -12,8 +12,15 @@ select $1, $2, least(min(start), $3), greatest(max(ends), $4), greatest(max(impo
 from joined;
 
 -- name: remove
--- Deletes the ranges that end in ($3, $4].
-delete from imported_range where tenant = $1 and camera = $2 and ends > $3 and ends <= $4;
+-- Takes [$3, $4) out of the ranges.
+with cut as (
+  delete from imported_range where tenant = $1 and camera = $2 and ends > $3 and start < $4
+  returning start, ends, imported
+)
+insert into imported_range (tenant, camera, start, ends, imported)
+select $1, $2, start, $3, imported from cut where start < $3
+union all select $1, $2, $4, ends, imported from cut where ends > $4
+order by 3;
 
 -- name: spans
 -- The ranges of a camera, cut to [$3, $4).

@@ -7,7 +7,7 @@ here, because their row in `window_state` implies that picture. The others get o
 import asyncio
 import json
 import zlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from kilocam.core import SECOND_US, CameraKey, Span
@@ -165,6 +165,18 @@ def _pack(result: WindowResult) -> bytes:
         )
         for picture in result.pictures
     ]
+    return _deflate(pictures)
+
+
+def rename_pictured_events(packed: bytes, new_id: Callable[[str], str]) -> bytes:
+    """The stored pictures of a window, with other ids for the events of their boxes."""
+    pictures = json.loads(zlib.decompress(packed, _DEFLATE_BITS))
+    for box in (box for *_, boxes in pictures for box in boxes):
+        box[2] = new_id(box[2])
+    return _deflate(pictures)
+
+
+def _deflate(pictures: object) -> bytes:
     packer = zlib.compressobj(wbits=_DEFLATE_BITS, memLevel=4)
     return packer.compress(json.dumps(pictures, separators=(",", ":")).encode()) + packer.flush()
 

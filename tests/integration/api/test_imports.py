@@ -4,14 +4,15 @@ import asyncio
 import subprocess
 import sys
 from contextlib import asynccontextmanager
-from dataclasses import replace
 
 import pytest
+from testlib.sample_windows import T0, make_contribution
 from tests.fakes import ordinary_worker
+from tests.fakes.erasing import all_rows, plant, write
 from tests.fakes.whole_api import ok
 
 from kilocam.cameras.importing.client import ImportClient
-from kilocam.core import CameraKey, Span, format_time, now_us, parse_time
+from kilocam.core import CameraKey, GapCause, Span, format_time, now_us, parse_time
 from kilocam.core.background import cancel_tasks
 from kilocam.core.files import write_atomic
 from kilocam.core.operations import Finished, NewOperation, OperationKind
@@ -22,12 +23,23 @@ from kilocam.events.retention.erasure_orders import ErasureOrder
 from kilocam.events.retention.rule_file import rules_file
 from kilocam.events.retention.rule_store import RetentionRuleSet
 from kilocam.fleet import SiteCameras
+from kilocam.recording.log import Archive
+from kilocam.recording.log.erase.disk_eraser import DiskEraser
 from kilocam.recording.types.erasures import Erasure
 from kilocam.run.installation import import_worker, imports
 from kilocam.run.installation.archives import open_archive
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.needs("ffmpeg")]
 START, S = "2021-03-04T05:06:07Z", 1_000_000
+_MOVED_TABLES = {
+    "contribution": "first", "correction": "best", "rule_hit": "at", "likeness": "at",
+    "picture_check": "at", "seen_mark": "start", "window_state": "start", "state_example": "at",
+}  # fmt: skip
+_MARKS = """
+  insert into seen_mark (tenant, id, camera, start, ends, event, as_of, seen, whole, actor)
+  select 'default', gen_random_uuid(), 'film', $1, $2, event, 0, true, false, ''
+  from unnest(array[null, $3::text::uuid]) event
+"""
 
 
 @pytest.fixture(autouse=True)
@@ -221,7 +233,11 @@ def erasures(api):
     return ordered
 
 
-async def test_shift_moves_footage_also_if_its_copy_is_repeated(api, film, erasures, monkeypatch):
+def gaps(api, camera):
+    return open_archive(api.installation).gaps(CameraKey("default", camera), 0, now_us())
+
+
+async def test_shift_moves_footage_also_if_its_copy_is_repeated(api, film, monkeypatch):
     at_us, copy, admin = parse_time(START), ImportClient.shift, api.admin()
 
     async def copy_twice(*arguments):
@@ -235,25 +251,112 @@ async def test_shift_moves_footage_also_if_its_copy_is_repeated(api, film, erasu
             assert (await shift(api, "film", **body)).status_code == 422
         before, new_us = stored(api, "film", at_us), at_us - 7 * 3600 * S
         result = ok(await shift(api, "film", by_s=-7 * 3600))
-        assert (result["camera"], result["stored_s"], result["events"]) == ("film", 6.4, 7)
+        assert (result["camera"], result["stored_s"], result["notes"]) == ("film", 6.4, [])
         assert (stored(api, "film", new_us), stored(api, "film", at_us)) == (before, [])
-        assert parse_time(ok(await admin.get("/v1/cameras/film"))["imported"]["end"]) < at_us
         assert ok(await order(api, film, format_time(new_us)))["stored_s"] == 0
 
-        # Into its own time: masks, groups and erasures follow it to a new camera.
+        for by_s in (3, -3):  # into its own time, and back
+            assert ok(await shift(api, "film", by_s=by_s))["camera"] == "film"
+            new_us += by_s * S
+            assert stored(api, "film", new_us) == before
+            imported = ok(await admin.get("/v1/cameras/film"))["imported"]
+            times = [parse_time(imported[name]) for name in ("start", "end")]
+            assert times == [new_us, new_us + 6_400_000]
+        assert ok(await order(api, film))["stored_s"] == 6.4  # its old time is free
+    assert stored(api, "film", at_us) == before
+    assert GapCause.ERASED not in {each.cause for each in gaps(api, "film")}
+    listed = ok(await admin.get("/v1/operations", params={"kind": "all"}))["items"]
+    assert {each["kind"] for each in listed} == {IMPORT_KIND, ANALYSE_IMPORT_KIND, SHIFT_KIND}
+
+    footage, moves = api.installation.footage, api.installation.erasures.current().erasures
+    eraser = DiskEraser(footage, None, cipher=api.installation.record_cipher)
+    while len(eraser.run_once(moves, ()).done) < len(moves):
+        pass
+    on_disk = Archive(footage, cipher=api.installation.record_cipher)
+    assert len(on_disk.marks(CameraKey("default", "film"), 0, now_us())) == 2 * len(before)
+    assert stored(api, "film", new_us) == before == stored(api, "film", at_us)
+
+
+async def test_shift_onto_erased_time_takes_rules_and_erasures_to_a_new_camera(api, film, erasures):
+    at_us, admin = parse_time(START), api.admin()
+    async with analyst(api):
+        ok(await order(api, film))
         mask = {"kind": "mask", "polygon": [[0, 0], [1, 0], [1, 1]]}
         ok(await admin.put("/v1/cameras/film/rules/window", json=mask))
         ok(await admin.patch("/v1/cameras/film", json={"groups": ["Yard"], "keep": "90d"}))
-        hole = replace(erasures[0], id="hole", start_us=new_us + S, end_us=new_us + 2 * S)
-        api.installation.erasures.add([hole])
-        before = stored(api, "film", new_us)
-        moved = ok(await shift(api, "film", start=format_time(new_us + 3 * S)))["camera"]
-    assert stored(api, moved, new_us + 3 * S) == before != []
-    assert (erasures[-1].camera, erasures[-1].start_us) == (moved, new_us + 4 * S)
+        times = {"start_us": at_us + 4 * S, "end_us": at_us + 5 * S}
+        api.installation.erasures.add([Erasure(id="1", tenant="default", camera="film", **times)])
+        before = stored(api, "film", at_us)
+        moved = ok(await shift(api, "film", by_s=3))["camera"]
+    assert stored(api, moved, at_us + 3 * S) == before != []
+    assert [(each.camera, each.start_us) for each in erasures] == [(moved, at_us + 7 * S)]
     camera = ok(await admin.get(f"/v1/cameras/{moved}"))
     assert (camera["name"], camera["groups"], camera["keep"]) == ("film", ["Yard"], "90d")
     assert await api.stores.fleet.rules.masks("default", moved)
     assert (await admin.get("/v1/cameras/film")).status_code == 404
+
+
+async def describe_film(api, start_us):
+    """What users see of the camera `film`, with times from its start and without ids of events."""
+    admin, seen = api.admin(), {}
+    events = ok(await admin.get("/v1/events", params={"camera": "film"}))["items"]
+    ids = {each["id"]: each["class"] for each in events}
+    for each in events:
+        times = [parse_time(each[name]) - start_us for name in ("start", "end")]
+        seen[each["class"]] = (
+            times,
+            *map(each.get, ("text", "description", "plate", "tags", "zones")),
+        )
+    async with all_rows(api) as transaction:
+        for table, time in _MOVED_TABLES.items():
+            event = "event::text" if table not in ("window_state", "state_example") else "''"
+            rows = await transaction.fetch(f"select {event} as id, {time} as at from {table}")
+            seen[table] = sorted((ids.get(e["id"], ""), e["at"] - start_us) for e in rows)
+            assert seen[table], table
+        seen["windows"] = await transaction.fetchval("select sum(windows)::int from window_count")
+        sights = await transaction.fetchval("select jsonb_agg(sights->0->0) from contribution")
+        seen["sights"] = sorted(each - start_us for each in sights)
+    [case] = ok(await admin.get("/v1/cases"))["items"]
+    seen["case"] = [(ids[e["id"]], parse_time(e["at"]) - start_us) for e in case["events"]]
+    seen["clips"] = [(e["sha256"], parse_time(e["start"]) - start_us) for e in case["clips"]]
+    return seen
+
+
+async def test_shift_moves_all_that_belongs_to_the_footage(api, film):
+    admin, key, start_us = api.admin(), CameraKey("default", "film"), T0
+    async with analyst(api):
+        ok(await order(api, film, format_time(start_us)))
+        zone = {"kind": "zone", "polygon": [[0, 0], [1, 0], [1, 1], [0, 1]]}
+        ok(await admin.put("/v1/cameras/film/rules/all", json=zone))
+        car = await plant(api, key=key)
+        await write(api, 1, dog := make_contribution(1, 1, key=key, label="dog"), key=key)
+        ok(
+            await admin.put(
+                f"/v1/cameras/film/corrections/{dog.event_id}", json={"dismissed": True}
+            )
+        )
+        bell = {"camera": "film", "class": "bell", "start": format_time(start_us + S)}
+        ok(await admin.post("/v1/events", json=bell))
+        whole = {"from": format_time(start_us), "to": format_time(start_us + 6 * S)}
+        case = {"name": "Theft", "cameras": ["film"], "event": car, **whole}
+        ok(await admin.post("/v1/cases", json=case))
+        async with api.stores.database.for_tenant("default") as transaction:
+            await transaction.execute("delete from window_pictures")  # `plant` gives no real ones
+            await transaction.execute(_MARKS, start_us, start_us + 3 * S, car)
+        await write(api, 0, make_contribution(0, 0, key=key), key=key)
+        before = await describe_film(api, start_us)
+        assert {"bell", "car", "speech", "text"} < before.keys()
+        for by_s in (2, -3601.5):
+            result = ok(await shift(api, "film", by_s=by_s))
+            assert (result["camera"], result["events"]) == ("film", 6)
+            start_us += round(by_s * S)
+            assert await describe_film(api, start_us) == before
+    [dismissed] = [
+        e for e in ok(await admin.get("/v1/cameras/film/corrections"))["items"] if not e["class"]
+    ]
+    ok(await admin.delete(f"/v1/cameras/film/corrections/{dismissed['event_id']}"))
+    assert (await describe_film(api, start_us))["dog"][0] == [2 * S, 3 * S]
+    assert not await api.audit("erase")
 
 
 async def test_shift_keeps_other_footage(api, film, erasures):
@@ -264,7 +367,7 @@ async def test_shift_keeps_other_footage(api, film, erasures):
         before = stored(api, "two", at_us + 3600 * S)
         moved = ok(await shift(api, "two", by_s=3601, to=format_time(at_us + S)))["camera"]
     assert stored(api, "two", at_us + 3600 * S) == before == stored(api, moved, at_us + 3601 * S)
-    assert [(each.start_us, each.end_us) for each in erasures] == [(at_us, at_us + 6_400_000)]
+    assert (stored(api, "two", at_us), erasures) == ([], [])
     ok(await api.admin().get("/v1/cameras/two"))
 
 

@@ -20,6 +20,7 @@ from kilocam.analysis.detection.pipeline import WindowFindings
 from kilocam.analysis.errors import WorkerError, WorkerStartError
 from kilocam.analysis.imports.joined_parts import REACH_US, join_events
 from kilocam.analysis.imports.types import ImportOutcome, ImportPart, ImportTask, plan_parts
+from kilocam.analysis.scheduling.types import WINDOW_US
 from kilocam.core import CameraKey, Span, format_time, merge_spans, now_us, uncovered_parts
 from kilocam.core.background import align_pause, cancel_tasks
 from kilocam.core.database import TenantDatabase, Transaction
@@ -160,14 +161,21 @@ class ImportAnalysis:
         async with self.database.for_tenant(key.tenant) as transaction:
             classes = (await load_camera_classes(transaction)).get(key.camera, self.classes)
             erased = await _load_erased(transaction, key, part.context)
-            if stored_us is None:
-                rows = await load_windows(transaction, key, part.span.start_us, part.span.end_us)
-                stored_us = [row["start_us"] for row in rows if not row["is_due"]]
+            start_us, end_us = part.span.start_us, part.span.end_us
+            rows = await load_windows(transaction, key, start_us - WINDOW_US, end_us + WINDOW_US)
+        starts = frozenset(
+            [e["start_us"] for e in rows if not e["is_due"]] if stored_us is None else stored_us
+        )
         task = ImportTask(
             key=key,
             part=part,
             labels=enabled_labels(classes),
-            stored_us=frozenset(stored_us),
+            stored_us=starts,
+            stored=merge_spans(
+                Span(start_us=e["start_us"], end_us=e["end_us"])
+                for e in rows
+                if e["start_us"] in starts
+            ),
             corrections=await self.corrections.of_camera(key),
             erased=erased,
             needs_pictures=await self.enrichments.needs_pictures(key),

@@ -63,6 +63,8 @@ class ImportTask:
     corrections: CameraCorrections = NO_CORRECTIONS
     stored_us: frozenset[int] = frozenset()
     """The starts of the windows that have their result already."""
+    stored: Sequence[Span] = ()
+    """The time of those windows. After a correction of the time, they have other starts."""
     erased: Sequence[Span] = ()
     """The worker's machine may not know of these times yet."""
     needs_pictures: bool = False
@@ -77,6 +79,8 @@ class ImportTask:
         """Whether the result of a window is to be stored."""
         span, at_us = self.part.span, window.start_us
         if any(e.start_us < window.end_us and at_us < e.end_us for e in self.erased):
+            return False
+        if any(e.start_us <= (at_us + window.end_us) // 2 < e.end_us for e in self.stored):
             return False
         return span.start_us <= at_us < span.end_us and at_us not in self.stored_us
 

@@ -58,7 +58,7 @@ class ImportBatch:
             previous = use
 
     def add_copy(self, file: UploadedFile, session: CameraSession, piece: Piece) -> None:
-        """Store a piece whose original will be erased; it gives way only to an erasure."""
+        """Store a piece whose original will be deleted; it gives way only to an erasure."""
         if (use := self._times.judge(piece)[0]) not in (*_STORED, TimeUse.ERASED):
             self._write(file, session, piece)
         self._count(file, use if use is TimeUse.ERASED else TimeUse.FREE, piece)

@@ -73,6 +73,8 @@ class ShiftTrial(BaseModel):
     has_other_footage: bool = False
     """Some footage of the old time was not imported."""
     size_bytes: int = 0
+    before_us: int = 0
+    """All log files of the footage are older than this; 0 from a machine that cannot tell."""
 
 
 class HostRequest(BaseModel):
@@ -90,7 +92,7 @@ class HostRequest(BaseModel):
     | `delete` | `operation`, `ids` | stops that worker, and deletes uploads |
     | `stored` | `operation`, `camera`, `spans` | has a worker find those files in the log |
     | `try_shift` | those, and `shift_us` | has a worker compare that footage with its new time |
-    | `shift` | those, and `target` | has a worker copy it to that camera and time |
+    | `shift` | those, `target`, `before_us` | has a worker copy it to that camera and time |
     """
 
     action: Literal["room", "create", "write", "keep", "find", "delete"] | WorkerAction
@@ -106,6 +108,7 @@ class HostRequest(BaseModel):
     report: ImportReport = ImportReport()
     shift_us: int = 0
     target: str = ""
+    before_us: int = 0
 
 
 class HostAnswer(BaseModel):

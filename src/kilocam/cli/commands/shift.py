@@ -31,7 +31,8 @@ def shift(
 ) -> None:
     """Move the imported footage of CAMERA, with its events, to another time.
 
-    The old time is erased for good. If the new time is not free, the footage gets a new camera.
+    Corrections, names and saved clips move too. If other footage or an erasure has the new time,
+    the footage gets a new camera.
     """
     from kilocam.cameras.importing.start_times import parse_start
     from kilocam.cli.operation_progress import wait_for_operation

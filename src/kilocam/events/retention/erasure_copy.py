@@ -14,21 +14,30 @@ from typing import Literal
 
 from pydantic import BaseModel
 
-from kilocam.core import RetryDelay
+from kilocam.core import KilocamError, RetryDelay
 from kilocam.core.data_dir import DataDir
 from kilocam.core.database import ControlDatabase, TenantDatabase
 from kilocam.core.database.control_database import TenantRows
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.failures import task_failure
+from kilocam.core.failures import TASK_FAILING, LastingFailure, task_failure
 from kilocam.core.files import write_atomic
 from kilocam.events.retention.erasures import MachineErasureReport, PlaceReport
+from kilocam.fleet import FleetConflict, FleetNotFound
+from kilocam.fleet.erasure import TenantErasure
 from kilocam.recording.log.erase.disk_eraser import ErasurePass
-from kilocam.recording.types.erasures import Erasure, ErasureList
+from kilocam.recording.types.erasures import (
+    ErasedTimes,
+    Erasure,
+    ErasureList,
+    Removal,
+    parse_erasure,
+)
 
 _SQL = load_queries("kilocam.events.retention", "erasures.sql")
 _EVERY_S = 1.0
 _PATIENCE_S = 10.0
 """An operation waits this long for a place with a problem."""
+_LAST_FETCH_S = 2.0
 _DONE = PlaceReport(is_done=True)
 _TASKS = {"disks": "erasing footage", "store": "erasing footage in the object store"}
 
@@ -100,11 +109,20 @@ class ErasureCopy:
         self._list = ErasureList(data.erasures)
         self._fingerprint: TenantRows | None = None
         self._reported: dict[Erasure, MachineErasureReport | None] = {}
+        self._others = ErasedTimes()
+        """Moves and removals, of which no machine reports."""
 
     async def run(self) -> None:
-        """Work until cancelled."""
+        """Work until cancelled. Then it fetches once more, as a restore may follow the stop."""
         retry = RetryDelay(_log, "fetching erasures", first_s=_EVERY_S, longest_s=2 * _EVERY_S)
-        await retry.repeat(self.refresh, every_s=_EVERY_S)
+        try:
+            await retry.repeat(self.refresh, every_s=_EVERY_S)
+        except asyncio.CancelledError:
+            self._fingerprint = None
+            with suppress(KilocamError, OSError):
+                async with asyncio.timeout(_LAST_FETCH_S):
+                    await self._fetch()
+            raise
 
     async def refresh(self) -> None:
         """Exchange what has changed; raises `DatabaseError` and `OSError`."""
@@ -125,9 +143,37 @@ class ErasureCopy:
             for row in map(dict, found.rows):
                 report = row.pop("report")
                 self._reported[Erasure(**row)] = report and MachineErasureReport(**report)
+            self._others = await self._fetch_others()
             self._fingerprint = state if state.away == found.away else None
-        if self._reported:
-            await asyncio.to_thread(self._list.add, list(self._reported))
+        if self._reported or self._others:
+            erasures = [*self._reported, *self._others.erasures]
+            await asyncio.to_thread(self._list.add, erasures, self._others.removals)
+
+    async def _fetch_others(self) -> ErasedTimes:
+        moves = await self._control.fetch_tenants(_SQL["moves"], None)
+        removals = await self._control.fetch_tenants(_SQL["all_removals"])
+        tenants = [
+            Removal(id=f"tenant/{each}", tenant=each, kind="tenant", subject=each)
+            for each in await self._erase_restored_tenants()
+        ]
+        return ErasedTimes(
+            map(parse_erasure, moves.rows), [*(Removal(**row) for row in removals.rows), *tenants]
+        )
+
+    async def _erase_restored_tenants(self) -> set[str]:
+        """Returns the tenants that the database knows as erased."""
+        erasure = TenantErasure(self._control)
+        erased = set(await erasure.erased_tenants())
+        known = (await asyncio.to_thread(self._list.current)).removals
+        for tenant in {each.subject for each in known if each.kind == "tenant"} - erased:
+            try:
+                await erasure.erase(tenant)
+            except FleetNotFound:
+                continue  # it is newer than the backup
+            except FleetConflict as error:
+                what = f"erasing tenant {tenant} again after a restore"
+                LastingFailure(TASK_FAILING, "database", what, after_s=0).report(str(error))
+        return erased
 
     async def _report(self, reported: dict[Erasure, MachineErasureReport | None]) -> None:
         states = {p: await asyncio.to_thread(_read_status, self._data, p) for p in self._places}

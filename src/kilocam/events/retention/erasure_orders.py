@@ -29,7 +29,7 @@ class ErasureOrder(BaseModel):
     end_us: int
     reason: str = ""
     event_id: str = ""
-    origin: Literal["here", "site", "central", "restore"] = "here"
+    origin: Literal["here", "site", "central", "restore", "shift"] = "here"
     repeats: str = ""
     """The id of the erasure that a restored database has lost."""
 

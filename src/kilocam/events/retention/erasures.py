@@ -1,7 +1,7 @@
 """The lasting list of erasures in a tenant's database, and how far the machines are with each."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from typing import Literal
 
 from pydantic import BaseModel
@@ -9,7 +9,7 @@ from pydantic import BaseModel
 from kilocam.core.database import Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.machine_list import KnownMachine
-from kilocam.recording.types.erasures import Erasure
+from kilocam.recording.types.erasures import Erasure, Removal, parse_erasure
 
 _SQL = load_queries("kilocam.events.retention", "erasures.sql")
 _SILENT_S = 60.0
@@ -55,9 +55,27 @@ class ErasureProgress:
 
 async def add_erasure(transaction: Transaction, erasure: Erasure) -> None:
     """Add an erasure for good; a second call with its id changes nothing."""
-    await transaction.execute(
-        _SQL["add"], erasure.tenant, erasure.id, erasure.camera, erasure.start_us, erasure.end_us
-    )
+    values = erasure.tenant, erasure.id, erasure.camera, erasure.start_us, erasure.end_us
+    if erasure.move:
+        await transaction.execute(_SQL["add_move"], *values, asdict(erasure.move))
+    else:
+        await transaction.execute(_SQL["add"], *values)
+
+
+async def add_removal(transaction: Transaction, removal: Removal) -> None:
+    """Note a removal that a restored database had lost."""
+    values = removal.tenant, removal.id, removal.kind, removal.subject
+    await transaction.execute(_SQL["add_removal"], *values)
+
+
+async def list_removal_ids(transaction: Transaction, tenant: str) -> set[str]:
+    """The removals that a tenant's database knows."""
+    return {row["id"] for row in await transaction.fetch(_SQL["removal_ids"], tenant)}
+
+
+async def list_moves(transaction: Transaction, tenant: str) -> list[Erasure]:
+    """The moves of a tenant's imported footage, oldest first."""
+    return [parse_erasure(row) for row in await transaction.fetch(_SQL["moves"], tenant)]
 
 
 async def list_erasures(

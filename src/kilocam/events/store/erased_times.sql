@@ -7,7 +7,9 @@ select camera, start as start_us, ends as end_us from hold_erasures($1, $2, $3, 
 insert into erased_event (tenant, event) select $1, unnest($2::text[]::uuid[]) on conflict do nothing;
 
 -- name: erasure_version
--- Changes when an erasure of the tenant begins, goes on or ends.
-select concat_ws('/', (select count(*) from erasure where tenant = $1), count(*), sum(progress))
+-- Changes when an erasure or a shift of the tenant begins, goes on or ends.
+select concat_ws('/', (select count(*) from erasure where tenant = $1)
+  + (select count(*) from moved_footage where tenant = $1), count(*), sum(progress))
 from operation
-where tenant = $1 and kind = 'erase_footage' and state = 'running' and due is not null;
+where tenant = $1 and kind in ('erase_footage', 'shift_imported_footage') and state = 'running'
+  and due is not null;

@@ -17,6 +17,7 @@ from kilocam.recording.footage_server import (
     UnsealedFileClient,
 )
 from kilocam.recording.log import Archive, RecordSource
+from kilocam.recording.types.erasures import ErasureList
 from kilocam.run.installation.installation import Installation
 
 if TYPE_CHECKING:
@@ -26,8 +27,8 @@ _watchers: dict[Path, MachineWatcher] = {}
 """By data directory: all readers of a process share the probes and connections."""
 
 
-def open_archive(installation: Installation) -> Archive:
-    """All footage of the installation, wherever it is stored."""
+def open_archive(installation: Installation, erasures: ErasureList | None = None) -> Archive:
+    """All footage of the installation, wherever it is stored; by default with its erasures."""
     sources: list[RecordSource] = []
     if (watcher := watch_machines(installation)) is not None:
         from kilocam.recording.footage_server.network import RemoteFootage
@@ -45,7 +46,7 @@ def open_archive(installation: Installation) -> Archive:
         sources,
         fallback=fallback,
         cipher=installation.record_cipher,
-        erasures=installation.erasures,
+        erasures=erasures or installation.erasures,
     )
 
 

@@ -15,7 +15,7 @@ import threading
 import time
 import zlib
 from collections.abc import Iterator
-from functools import cached_property
+from functools import cached_property, partial
 from typing import BinaryIO
 
 from kilocam.cameras.importing.batch import ImportBatch
@@ -111,18 +111,19 @@ class _Worker:
         return HostAnswer(report=report)
 
     def _try_shift(self, request: HostRequest) -> HostAnswer:
-        times = StoredTimes(self._archive, CameraKey(request.tenant, request.camera), now_us())
-        trial = ShiftTrial()
-        for _ in ShiftedCopy(self._archive, request).try_out(times, trial):
+        trial = ShiftTrial(before_us=now_us())
+        copy = self._shifted(request.model_copy(update={"before_us": trial.before_us}))
+        times = StoredTimes(copy.others, CameraKey(request.tenant, request.camera), now_us())
+        for _ in copy.try_out(times, trial):
             signal.setitimer(signal.ITIMER_PROF, _MAX_SILENT_CPU_S)
         import_space(self._installation).check("the copy of the footage", trial.size_bytes)
         return HostAnswer(trial=trial)
 
     def _shift(self, request: HostRequest) -> HostAnswer:
         key, report = CameraKey(request.tenant, request.target), ImportReport()
-        copy, file = ShiftedCopy(self._archive, request), UploadedFile(id="", name="the copy")
+        copy, file = self._shifted(request), UploadedFile(id="", name="the copy")
         with self._locked(request.operation, str(key)):
-            times, report_at_s = StoredTimes(self._archive, key, now_us()), 0.0
+            times, report_at_s = StoredTimes(copy.others, key, now_us()), 0.0
             batch = ImportBatch(times, self._writer(key), import_space(self._installation), report)
             with contextlib.closing(batch):
                 for session, piece in copy.pieces():
@@ -130,6 +131,9 @@ class _Worker:
                     if time.monotonic() >= report_at_s:
                         report_at_s = self._report(file, copy.done_share)
         return HostAnswer(report=report)
+
+    def _shifted(self, request: HostRequest) -> ShiftedCopy:
+        return ShiftedCopy(self._archive, partial(open_archive, self._installation), request)
 
     @contextlib.contextmanager
     def _locked(self, *names: str) -> Iterator[None]:

@@ -12,7 +12,14 @@ from uuid import UUID
 from pydantic import BaseModel, Field
 from pydantic_core import to_json
 
-from kilocam.core import SECOND_US, RetryDelay, format_time, now_us, skip_partial_outage
+from kilocam.core import (
+    SECOND_US,
+    RetryDelay,
+    format_time,
+    group_values,
+    now_us,
+    skip_partial_outage,
+)
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.machine_list import KnownMachine
 from kilocam.core.operations import (
@@ -25,17 +32,19 @@ from kilocam.core.operations import (
 )
 from kilocam.core.settings import EdgeSettings
 from kilocam.core.types.api_model import ApiModel
-from kilocam.core.types.operation_kinds import ERASE_KIND
+from kilocam.core.types.operation_kinds import ERASE_KIND, SHIFT_KIND
 from kilocam.events.retention.erased_rows.events import FIRST_EVENT, EventCursor
 from kilocam.events.retention.erased_rows.tables import RowEraser, find_holding_cases, hold_writers
 from kilocam.events.retention.erasure_orders import ErasureOrder, list_cases, refuse_if_held
 from kilocam.events.retention.erasures import add_erasure, erasure_progress, list_erasures
-from kilocam.fleet import AuditEntry, DocumentStore, put_document
+from kilocam.fleet import SYSTEM, AuditEntry, DocumentStore, put_document
+from kilocam.fleet.access import Problem
 from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.audit_log import insert_audit_entry
 from kilocam.recording.evidence import ClipFiles
 from kilocam.recording.types.erasures import Erasure, ErasureList
 from kilocam.sites.erasure.preview import EventCounts, LocalPreview, UnreachableCopies
+from kilocam.sites.erasure.removals import LostRemovals
 from kilocam.sites.erasure.site_erasures import SiteErasures, delayed, locate
 from kilocam.sites.erasure_deliveries import (
     ErasureDelivery,
@@ -98,26 +107,41 @@ class ErasureSteps:
     hidden: ErasureList
     machines: Callable[[], Sequence[KnownMachine]]
     edge: EdgeSettings
+    removals: LostRemovals
+    repeat_moves: Callable[[str, Sequence[Erasure]], Awaitable[bool]]
+    """Gets a tenant and the machine's list; true while moves of its footage are not done."""
 
     def __post_init__(self) -> None:
         self.long.add(OperationKind(ERASE_KIND, self._step))
 
     async def run(self, tenants: Callable[[], Awaitable[Collection[str]]]) -> None:
         """Call `repeat_lost` until cancelled: a shard can be restored while Kilocam runs."""
-        retry = RetryDelay(_log, "repeating erasures after a restore", first_s=0.5, longest_s=5)
+        retry = RetryDelay(_log, "repeating erasures after a restore", first_s=0.2, longest_s=1)
         await retry.repeat(partial(self.repeat_lost, tenants), every_s=_COMPARE_EVERY_S)
 
     async def repeat_lost(self, tenants: Callable[[], Awaitable[Collection[str]]]) -> None:
-        """Order each erasure again that this machine knows, and the database does not."""
-        if not (known := self.hidden.current().erasures):
+        """Repeat all that is in this machine's list, and that the database does not know."""
+        if not (known := self.hidden.current()):
             return
-        for tenant in {each.tenant for each in known}.intersection(await tenants()):
+        removals = group_values((each.tenant, each) for each in known.removals)
+        erasures = group_values((each.tenant, each) for each in known.erasures)
+        present = {*await tenants(), SYSTEM}
+        for tenant in removals.keys() & present:
+            with skip_partial_outage():
+                await self.removals.repeat(tenant, removals[tenant])
+        for tenant in erasures.keys() & present:
             with skip_partial_outage(), suppress(OperationConflict):  # the rest in the next round
-                async with self.long.store.transaction(tenant) as transaction:
-                    stored = set(await list_erasures(transaction, tenant))
-                for each in (e for e in known if e.tenant == tenant and e not in stored):
-                    await self.long.store.create(tenant, _repetition(each))
-                    self.long.worker.wake()
+                await self._repeat_erasures(tenant, erasures[tenant])
+
+    async def _repeat_erasures(self, tenant: str, known: Sequence[Erasure]) -> None:
+        """Moves come first, or their events would arrive in a time that is erased already."""
+        if await self.repeat_moves(tenant, known):
+            return
+        async with self.long.store.transaction(tenant) as transaction:
+            stored = set(await list_erasures(transaction, tenant))
+        for each in (each for each in known if not each.move and each not in stored):
+            await self.long.store.create(tenant, _repetition(each))
+            self.long.worker.wake()
 
     async def _step(self, run: OperationRun) -> NextStep | Finished:
         order = ErasureOrder.model_validate(run.input)
@@ -151,6 +175,7 @@ class ErasureSteps:
         """The check of cases, the erasure and its entry in the audit log are one transaction."""
         if order.origin == "here":
             await self.long.caller(run)
+            await self._refuse_while_shifted(run.tenant, order.camera)
         deliveries = await self._plan_deliveries(run, order)
         events = await self.rows.count_events(erasure)
         progress = _Progress(events=events, deliveries=[each.id for each in deliveries])
@@ -165,6 +190,13 @@ class ErasureSteps:
             for each in deliveries:
                 await put_document(transaction, run.tenant, each)
         return outcome
+
+    async def _refuse_while_shifted(self, tenant: str, camera: str) -> None:
+        """Footage and events would leave the time before they are erased."""
+        shifts = await self.long.store.newest(tenant, kind=SHIFT_KIND)
+        if any(each.is_open and camera in each.cameras for each in shifts):
+            detail = f"the time of camera {camera!r} is being corrected: erase it after that"
+            raise Problem(409, "conflict", detail)
 
     async def _plan_deliveries(
         self, run: OperationRun, order: ErasureOrder

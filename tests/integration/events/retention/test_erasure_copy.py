@@ -9,8 +9,10 @@ from kilocam.core.machine_list import KnownMachine
 from kilocam.events.retention import erasure_copy
 from kilocam.events.retention.erasure_copy import ErasureCopy, ErasureStatusFile
 from kilocam.events.retention.erasures import add_erasure, erasure_progress
+from kilocam.fleet import Fleet, Keyring
+from kilocam.fleet.erasure import TenantErasure
 from kilocam.recording.log.erase.disk_eraser import ErasurePass
-from kilocam.recording.types.erasures import ErasureList
+from kilocam.recording.types.erasures import ErasureList, Removal
 from kilocam.run.installation.installation import MIGRATION_PACKAGES
 
 MACHINES = KnownMachine(name="a", address=""), KnownMachine(name="b", address="", is_away=True)
@@ -42,3 +44,21 @@ async def test_each_place_confirms_or_is_named(postgres, tmp_path, monkeypatch) 
         assert await progress() == ((), [("machine", "b")], "versions")
 
     assert ErasureList(data.erasures).current().erasures == (ERASURE,)
+
+
+@pytest.mark.asyncio
+async def test_erased_tenant_is_listed_and_erased_again_after_a_restore(postgres, tmp_path) -> None:
+    server, data = Database(postgres, MIGRATION_PACKAGES), DataDir(tmp_path / "a")
+    await server.prepare()
+    data.open()
+    known = ErasureList(data.erasures)
+    lost = [Removal(id=f"tenant/{e}", tenant=e, kind="tenant", subject=e) for e in ("back", "new")]
+    known.add([], lost)
+    async with server.control() as control, server.database() as database:
+        fleet, erasure = Fleet(database, Keyring.open(data.keys)), TenantErasure(control)
+        for tenant in ("back", "gone", "stays"):
+            await fleet.ensure_tenant(tenant, actor="test")
+        await erasure.erase("gone")
+        await ErasureCopy(data, control, database, machine="a", places=[]).refresh()
+        assert set(await erasure.erased_tenants()) == {"back", "gone"}
+    assert {each.subject for each in known.current().removals} == {"back", "new", "gone"}

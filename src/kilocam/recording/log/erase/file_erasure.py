@@ -14,7 +14,7 @@ from kilocam.core import CameraKey, Piece, PieceFlag, Track, now_us
 from kilocam.recording.log.disk import Disk
 from kilocam.recording.log.encryption import NO_KEYS, RecordCipher
 from kilocam.recording.log.erase.piece_cuts import PieceCut, PieceCuts, ends_just_before
-from kilocam.recording.log.erase.search import BorderEntries
+from kilocam.recording.log.erase.search import BorderEntries, is_moved
 from kilocam.recording.log.errors import FootageLocked, FormatError
 from kilocam.recording.log.file_names import parse_name
 from kilocam.recording.log.format import RecordKind
@@ -53,7 +53,9 @@ def erase_file(
     with locked_for_rewrite(file) as fd:
         found, is_damaged = _scan_entries(fd)
         replaced: dict[int, list[bytes]] = {}
-        for key in erasure.streams:
+        if erasure.move:
+            replaced = {offset: [] for offset in _moved_offsets(found, erasure)}
+        for key in () if erasure.move else erasure.streams:
             records = CameraRecords(fd, file, key, [e for of, e in found if of == key], cipher)
             replaced |= _StreamErasure(records, erasure, cutter).replacements(borders.get(key, ()))
         if not replaced and not (is_damaged and _overlaps(file, erasure)):
@@ -79,6 +81,14 @@ def erase_file(
             sealed_us=now_us(),
             repairs=True,
         )
+
+
+def _moved_offsets(found: Sequence[tuple[CameraKey, IndexEntry]], erasure: Erasure) -> set[int]:
+    """The pieces that have moved, and the sessions of which nothing stays. No gap replaces them."""
+    own = [entry for key, entry in found if key == erasure.streams[0]]
+    gone = {each.offset for each in own if is_moved(erasure, each)}
+    staying = {e.session for e in own if e.kind != RecordKind.SESSION and e.offset not in gone}
+    return gone and gone | {each.offset for each in own if each.session not in staying}
 
 
 def _overlaps(file: Path, erasure: Erasure) -> bool:

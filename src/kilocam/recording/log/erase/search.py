@@ -5,6 +5,8 @@ from typing import Protocol
 
 from kilocam.core import MAX_PAUSE_US, CameraKey
 from kilocam.recording.log.erase.piece_cuts import PieceCuts, ends_just_before
+from kilocam.recording.log.file_names import FileName
+from kilocam.recording.log.format import RecordKind
 from kilocam.recording.log.gop_tracker import MAX_PLAYED_GOP_US
 from kilocam.recording.log.index import IndexEntry
 from kilocam.recording.types.erasures import Erasure
@@ -13,7 +15,15 @@ BorderEntries = Mapping[CameraKey, Sequence[IndexEntry]]
 """The entries of all files around both ends of an erasure: a GOP may continue in another file."""
 
 
-class IndexedFiles[File: Hashable](Protocol):
+class NamedFile(Hashable, Protocol):
+    """A log file, on a disk or in the object store."""
+
+    @property
+    def name(self) -> FileName:
+        """The parts of its name."""
+
+
+class IndexedFiles[File: NamedFile](Protocol):
     """Sealed log files."""
 
     def between(self, keys: Sequence[CameraKey], from_us: int, to_us: int) -> Sequence[File]:
@@ -28,7 +38,12 @@ def affected_range(erasure: Erasure) -> tuple[int, int]:
     return erasure.start_us - MAX_PAUSE_US, erasure.end_us + MAX_PLAYED_GOP_US
 
 
-class ErasureSearch[File: Hashable]:
+def is_moved(erasure: Erasure, entry: IndexEntry) -> bool:
+    """Whether a move takes a record out of a file to which it applies. It takes whole sessions."""
+    return entry.kind == RecordKind.PIECE and erasure.start_us <= entry.wall_us <= erasure.end_us
+
+
+class ErasureSearch[File: NamedFile]:
     """Remembers the files that one erasure leaves alone, so that only new files cost reads."""
 
     def __init__(self, erasure: Erasure) -> None:
@@ -73,6 +88,8 @@ class ErasureSearch[File: Hashable]:
         """Whether the erasure changes one of `entries`."""
         if not entries:
             return False
+        if self.erasure.move:
+            return any(is_moved(self.erasure, each) for each in entries)
         cuts = PieceCuts([*entries, *borders], self.erasure.start_us, self.erasure.end_us)
         return any(map(cuts.of, entries))
 
@@ -83,7 +100,9 @@ class ErasureSearch[File: Hashable]:
         return not any(e is None or self.changes(e, self.borders[key]) for key, e in found.items())
 
     def _candidates(self, files: IndexedFiles[File]) -> Sequence[File]:
-        return files.between(self.erasure.streams, *affected_range(self.erasure))
+        erasure = self.erasure
+        near = files.between(erasure.streams, *affected_range(erasure))
+        return [e for e in near if erasure.takes_from(e.name.created_us, e.name.recorder)]
 
     def _near_borders(self, files: IndexedFiles[File]) -> list[File]:
         erasure, (from_us, to_us) = self.erasure, affected_range(self.erasure)

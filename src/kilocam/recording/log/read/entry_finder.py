@@ -8,7 +8,7 @@ from kilocam.recording.log.errors import FootageAway
 from kilocam.recording.log.format import RecordKind
 from kilocam.recording.log.index import JITTER_TOLERANCE_US, IndexEntry
 from kilocam.recording.log.read.coverage import footage_spans
-from kilocam.recording.log.read.erased import without_erased
+from kilocam.recording.log.read.erased import without_erased, without_moved
 from kilocam.recording.log.read.file_cache import FileCache
 from kilocam.recording.log.read.file_listing import FileIdentity
 from kilocam.recording.log.read.merge import PieceRef
@@ -79,8 +79,9 @@ class EntryFinder:
         return SourceEntries(files=self._shown(files, outline), away=away, unreported=unreported)
 
     def _shown(self, files: Sequence[CameraEntries], is_outline: bool) -> Sequence[CameraEntries]:
-        """Without erased pieces. An entry of an outline stands for many, and is never read."""
+        """Without erased or moved pieces. An entry of an outline is never read."""
         times = self._erasures.current()
+        files = [without_moved(times, file, is_outline=is_outline) for file in files]
         return files if is_outline else [without_erased(times, file) for file in files]
 
 

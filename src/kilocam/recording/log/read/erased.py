@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from kilocam.core import CameraKey
+from kilocam.core import CameraKey, Span, uncovered_parts
 from kilocam.recording.log.errors import FormatError
 from kilocam.recording.log.format import RecordKind
 from kilocam.recording.log.index import IndexEntry
@@ -24,6 +24,25 @@ def without_erased(times: ErasedTimes, file: CameraEntries) -> CameraEntries:
     if file.key not in times:
         return file
     return replace(file, entries=[e for e in file.entries if not is_erased(times, file.key, e)])
+
+
+def without_moved(times: ErasedTimes, file: CameraEntries, *, is_outline: bool) -> CameraEntries:
+    """A file without the originals of moved footage. An entry of an outline stands for many."""
+    _, created_us, recorder, _ = file.identity
+    if not (times.moves(file.key) and (moved := times.moved_from(file.key, created_us, recorder))):
+        return file
+    entries = []
+    for entry in file.entries:
+        if entry.kind != RecordKind.PIECE:
+            entries.append(entry)
+        elif is_outline:
+            left = uncovered_parts(Span(start_us=entry.wall_us, end_us=entry.end_us), moved)
+            entries += [
+                entry._replace(wall_us=e.start_us, duration_us=e.end_us - e.start_us) for e in left
+            ]
+        elif not any(each.start_us <= entry.wall_us <= each.end_us for each in moved):
+            entries.append(entry)
+    return replace(file, entries=entries)
 
 
 def has_erased(times: ErasedTimes, file: LogFile) -> bool:

@@ -1,11 +1,13 @@
 """Wires what keeps, exports, imports and erases footage."""
 
+from functools import partial
+
 from kilocam.alerts.outputs import OutputStatusReader
 from kilocam.api.endpoints.cases.cases import CaseEndpoints
 from kilocam.api.endpoints.erasure import ErasureEndpoints, ShiftEndpoints
 from kilocam.api.endpoints.footage.imports import ImportEndpoints, UploadEndpoints
 from kilocam.cameras.importing.operations.import_footage import UploadImporter
-from kilocam.cameras.importing.operations.shift_footage import FootageShifter
+from kilocam.cameras.importing.operations.shift_footage import FootageShifter, repeat_lost_moves
 from kilocam.events.backfill.import_orders import ImportAnalysisOrders
 from kilocam.events.cases.exports import Exports
 from kilocam.events.cases.keep_footage import KeepSteps
@@ -13,12 +15,14 @@ from kilocam.events.cases.store import CaseStore
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.events.retention.erased_rows.tables import RowEraser
 from kilocam.fleet import SiteCameras
+from kilocam.fleet.access import Caller
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.recording.evidence import CaseExporter, ClipFiles, OperationFiles
 from kilocam.run.installation.imports import open_import_client
 from kilocam.run.roles.api.server import open_clip_files
 from kilocam.run.roles.api.wiring import ApiWiring
 from kilocam.sites.erasure.preview import LocalPreview
+from kilocam.sites.erasure.removals import LostRemovals
 from kilocam.sites.erasure.site_erasures import SiteErasures
 from kilocam.sites.erasure.steps import ErasureSteps
 from kilocam.sites.regions.event_lookup import EventLookup
@@ -51,7 +55,14 @@ def import_endpoints(wiring: ApiWiring) -> tuple[UploadEndpoints, ImportEndpoint
         ImportEndpoints(UploadImporter(long, stores.fleet, stores.users, client, ranges, orders)),
         ShiftEndpoints(
             FootageShifter(
-                long, stores.fleet, stores.users, client, ranges, orders, stores.playback
+                long,
+                stores.fleet,
+                stores.users,
+                client,
+                ranges,
+                orders,
+                stores.playback,
+                wiring.installation.erasures,
             )
         ),
     )
@@ -66,7 +77,14 @@ def erasure_endpoints(
     rows = RowEraser(database, PeopleStore(database, installation.keyring), wiring.server.bus)
     local = LocalPreview(rows, stores.playback, OutputStatusReader(database, settings.stream))
     sites = SiteErasures(long, local, stores.regions, SiteCameras(database, stores.fleet))
+
+    async def call(name: str, caller: Caller, given: dict[str, str]) -> object:
+        endpoint = wiring.services.catalogue[name]
+        return await endpoint.run(caller, endpoint.takes.model_validate(given))
+
     steps = ErasureSteps(
+        removals=LostRemovals(long, stores.fleet.documents, call),
+        repeat_moves=partial(repeat_lost_moves, long),
         long=long,
         rows=rows,
         local=local,

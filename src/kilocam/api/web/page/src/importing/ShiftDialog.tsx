@@ -44,8 +44,8 @@ function ShiftDialog({ id, film }: Given) {
       <b>{formatTimeSpan(film.from, film.to)}</b>
       <Field name="by_s" label={t("Start ({0})", zoneLabel())} type="datetime-local" step={1} initial={toInput(film.from)} required />
       {hasMore && <Check name="all" label={t("Move all imported footage of this camera by as much")} />}
-      <p>{t("The video is analysed again at its new time. Its old time is erased for good, with your corrections and the faces named from it.")}</p>
-      <small>{t("If the new time is not free, the video gets a new camera with the same rules.")}</small>
+      <p>{t("Its events move with it, and so do your corrections, names and saved clips.")}</p>
+      <small>{t("If other footage or an erasure has the new time, the video gets a new camera with the same rules.")}</small>
       {bar}
       {bar && <small>{t("You can leave this page. The result appears in Operations.")}</small>}
     </Form>

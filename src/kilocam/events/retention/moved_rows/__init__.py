@@ -1,0 +1,1 @@
+"""Gives the rows of imported footage its new time. Start reading at `events.py`."""
