@@ -11,6 +11,7 @@ from collections.abc import Callable, Collection, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
 from functools import cached_property, partial
+from pathlib import Path
 
 from kilocam.cameras.exchange.assignment_file import declared_camera
 from kilocam.cli.preflight import ROLES_WITH_ENGINES, check_can_start
@@ -29,10 +30,12 @@ from kilocam.core.tasks import Tasks, supervise_all
 from kilocam.fleet import InvalidField, InvalidFleetRequest, check_camera_url
 from kilocam.recording.log import DiskIdentities, prepare_paths
 from kilocam.run.engines.nats import NatsEngine
+from kilocam.run.installation.erasure_mirror import ErasureMirror
 from kilocam.run.installation.installation import API_NAME, RECORDER_NAME, Installation
 from kilocam.run.installation.last_time import find_clock_shift, store_time_regularly
 from kilocam.run.installation.local_assignments import LocalAssignments
 from kilocam.run.installation.machine_identity import log_names, prepare_to_join
+from kilocam.run.installation.nightly_backups import NightlyBackups
 from kilocam.run.installation.onvif_demand import OnvifDemand
 from kilocam.run.installation.removed_cameras import list_recordable_cameras
 from kilocam.run.installation.settings_follower import follow_settings
@@ -104,6 +107,7 @@ class Startup:
         say: prints a line for the user.
         extra_children: processes that start before the recorder, such as simulated cameras.
         when_ready: called with the address of the API, in a thread that the end does not wait for.
+        config: the settings file, for backups.
     """
 
     def __init__(
@@ -115,6 +119,7 @@ class Startup:
         *,
         extra_children: Sequence[ChildSpec] = (),
         when_ready: Callable[[str], None] | None = None,
+        config: Path | None = None,
     ) -> None:
         self._installation = installation
         self._address = address
@@ -122,6 +127,7 @@ class Startup:
         self._say: Callable[[str], None] = lambda text: say(output_line(text))
         self._extra_children = list(extra_children)
         self._when_ready = when_ready
+        self._config = config
 
     def run(self) -> None:
         """Run until SIGTERM or Ctrl-C.
@@ -164,6 +170,10 @@ class Startup:
             "announcing the start": partial(self._print_when_ready, supervisor),
             "following the settings": partial(
                 follow_settings, installation, self._stages, supervisor
+            ),
+            "copying the list of erasures": ErasureMirror(installation).run,
+            "making the nightly backup": partial(
+                NightlyBackups(installation, self._config).run, supervisor.wait_ready
             ),
         }
         async with in_background(supervise_all(tasks)):

@@ -1,22 +1,33 @@
 """`kilocam backup` makes a backup while Kilocam runs, and `kilocam restore` restores it."""
 
+import sys
+from functools import partial
 from pathlib import Path
 
 import click
 
-from kilocam.cli.backup import erased_since, make_backup, read_backup, restore_backup
+from kilocam.cli.backup import make_backup, restore_backup
+from kilocam.cli.backup.erasure_lists import LaterErasures
+from kilocam.cli.backup.series import add_place, choose_backup, extend_series
 from kilocam.cli.database_backup import restore_shard
 from kilocam.cli.options import config_option, data_option
-from kilocam.core import format_time
 from kilocam.core.database import HOME, redact_url
 from kilocam.core.settings import load_settings
 from kilocam.run.installation.installation import Installation
 
 
-@click.command(epilog="\b\nExample:\n  kilocam backup /mnt/nas/monday --config kilocam.toml")
+@click.command(
+    epilog="\b\nExample:\n  kilocam backup /mnt/nas/kilocam --keep 7 --config kilocam.toml"
+)
 @click.argument("folder", type=click.Path(path_type=Path, file_okay=False))
 @config_option("Settings file of `kilocam up`; it is part of the backup.")
 @data_option()
+@click.option(
+    "--keep",
+    type=click.IntRange(min=1),
+    metavar="N",
+    help="Make the backup below FOLDER, and then keep only the newest N there.",
+)
 @click.option("--footage", is_flag=True, help="Add all recordings.")
 @click.option(
     "--no-database", is_flag=True, help="Leave out the database of database.url, and all shards."
@@ -29,11 +40,15 @@ def backup(
     folder: Path,
     config: Path | None,
     data: Path,
+    keep: int | None,
     footage: bool,
     no_database: bool,
     without_shard: tuple[str, ...],
 ) -> None:
-    """Write a backup into FOLDER, which must be new or empty. Kilocam can keep running.
+    """Write a backup into FOLDER, and verify it. Kilocam can keep running.
+
+    Without --keep, FOLDER must be new or empty. With it, old backups are deleted only after the new
+    one is verified, and Health shows a failure.
 
     A backup holds cameras, events, rules, searches, tokens and keys. Keep it as safe as a password:
     with it anybody can read the passwords of the cameras. `kilocam restore` restores it.
@@ -48,15 +63,21 @@ def backup(
         raise click.UsageError("--no-database needs database.url: name the settings with --config")
     if HOME in without_shard:
         raise click.UsageError("the other shards are of no use without home: use --no-database")
-    made = make_backup(
+    say = partial(click.echo, err=True)
+    make = partial(
+        make_backup,
         installation,
-        folder,
         config=config,
         footage=footage,
         own_database=not no_database,
         without_shards=without_shard,
-        say=lambda line: click.echo(line, err=True),
+        say=say,
     )
+    if keep:
+        made = extend_series(installation, folder, keep, make, say)
+    else:
+        made = make(folder)
+        add_place(installation, folder.resolve().parent, say)
     for name in sorted({*without_shard, *(each.name for each in settings.database.shard)}):
         summary = made.shards.get(name)
         state = f"in this backup ({summary})" if summary else "not in this backup"
@@ -72,10 +93,10 @@ def backup(
         )
     if made.footage_bytes is None:
         click.echo("recordings are not in this backup: --footage adds them", err=True)
-    click.echo(f"backup {folder} is complete")
+    click.echo(f"backup {made.folder} is complete")
 
 
-@click.command(epilog="\b\nExample:\n  kilocam restore /mnt/nas/monday --config kilocam.toml")
+@click.command(epilog="\b\nExample:\n  kilocam restore /mnt/nas/kilocam --config kilocam.toml")
 @click.argument("folder", type=click.Path(path_type=Path, file_okay=False))
 @config_option("Settings file of `kilocam up`.")
 @data_option()
@@ -99,12 +120,14 @@ def restore(
 ) -> None:
     """Restore the backup in FOLDER into a data directory. Stop Kilocam first.
 
-    Existing recordings stay. Run this command as the user who runs Kilocam.
+    Of a folder of `backup --keep`, the newest one is restored. What was erased or removed after the
+    backup stays so. Existing recordings stay. Run this command as the user who runs Kilocam.
 
     The database of database.url is restored if it is empty, or with --replace. Stop Kilocam on all
     machines for that. The same holds for each shard.
     """
-    backup = read_backup(folder)
+    backup = choose_backup(folder)
+    folder = backup.folder
     installation = Installation.load(data, load_settings(config))
     url = installation.settings.database.url
     if shard is not None:
@@ -115,13 +138,13 @@ def restore(
         return
     if no_database and not (url or backup.shards):
         raise click.UsageError("--no-database needs database.url: name the settings with --config")
-    done = restore_backup(installation, backup, replace=replace, own_database=not no_database)
+    announce = partial(_announce, asks=sys.stdin.isatty())
+    done = restore_backup(
+        installation, backup, replace=replace, own_database=not no_database, announce=announce
+    )
     if done.old_folder is not None:
         click.echo(f"the old data is in {done.old_folder}: delete it when all works", err=True)
     _name_old_schemas(done.old_schemas)
-    for each in erased_since(installation, backup) if done.restored else ():
-        time = f"{each.streams[0]} from {format_time(each.start_us)} to {format_time(each.end_us)}"
-        click.echo(f"the erasure of {time} is repeated when Kilocam starts", err=True)
     if config is None and (folder / "kilocam.toml").exists():
         click.echo(f"the settings file of the backup is {folder / 'kilocam.toml'}", err=True)
     names = {HOME: f"database {redact_url(url)}"} if url else {}
@@ -139,6 +162,13 @@ def restore(
         click.echo(f"the {shown} is {state}", err=True)
     part = "" if HOME in done.restored else " without the database"
     click.echo(f"the backup of {backup.made} is restored{part}: start `kilocam up`")
+
+
+def _announce(later: LaterErasures, *, asks: bool) -> None:
+    for line in later.describe():
+        click.echo(line, err=True)
+    if asks and not later.is_found:
+        click.confirm("Restore without that list?", abort=True, err=True)
 
 
 def _name_old_schemas(schemas: list[str]) -> None:

@@ -67,4 +67,4 @@ def up(*, config: Path | None, data: Path, http: str | None, roles: str, name: s
     address = listen_address(http or settings.http.listen)
     if "api" in chosen:
         address = choose_address(*address)
-    Startup(Installation.load(data, settings), address, chosen, click.echo).run()
+    Startup(Installation.load(data, settings), address, chosen, click.echo, config=config).run()

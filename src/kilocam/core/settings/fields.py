@@ -89,6 +89,9 @@ class Section(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True)
 
 
+TIME_OF_DAY = written_as(
+    r"([01][0-9]|2[0-3]):[0-5][0-9]", "{!r} is no time of the day: write it as 07:00"
+)
 ProxyUrl = Annotated[str, AfterValidator(normalise_proxy), Field(repr=False)]
 MIN_WEIGHT, MAX_WEIGHT = 0.1, 10.0
 Weight = Annotated[float, Field(ge=MIN_WEIGHT, le=MAX_WEIGHT)]

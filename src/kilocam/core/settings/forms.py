@@ -18,7 +18,7 @@ from kilocam.core.settings.loading import Settings
 from kilocam.core.types.api_model import ApiModel
 
 FormName = Literal[
-    "llm", "mail", "restream", "folders", "store", "speech", "detector", "address", "oidc"
+    "llm", "mail", "restream", "folders", "store", "speech", "detector", "address", "oidc", "backup"
 ]
 FieldKind = Literal["text", "secret", "number", "switch", "list", "table"]
 _PATTERNS: dict[str, FormName] = {
@@ -34,6 +34,7 @@ _PATTERNS: dict[str, FormName] = {
     "http.public_url": "address",
     "http.trusted_proxies": "address",
     "oidc.*": "oidc",
+    "backup.*": "backup",
 }
 """The first match counts. Addresses and certificates of the web UI are missing on purpose: a wrong
 one would lock the administrator out."""
@@ -45,6 +46,7 @@ _READERS = {
     "rtsp": {"api", "restream"},
     "http": {"api", "control", "restream"},
     "analysis": {"api", "analyst"},
+    "backup": set(),  # the supervisor reads it again by itself
 }
 """The roles that read a section. All roles read the other sections."""
 _KINDS: dict[str, FieldKind] = {

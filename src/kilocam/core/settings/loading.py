@@ -13,6 +13,7 @@ from pydantic_settings import (
 
 from kilocam.core.errors import ConfigError
 from kilocam.core.settings.analysis import AnalysisSettings
+from kilocam.core.settings.backup import BackupSettings
 from kilocam.core.settings.camera import CameraSettings
 from kilocam.core.settings.file import SettingsFile
 from kilocam.core.settings.http import HttpSettings
@@ -41,6 +42,7 @@ class Settings(BaseSettings):
     metrics: MetricsSettings = MetricsSettings()
     tracing: TracingSettings = TracingSettings()
     storage: StorageSettings = StorageSettings()
+    backup: BackupSettings = BackupSettings()
     machine: MachineSettings = MachineSettings()
     bus: BusSettings = BusSettings()
     database: DatabaseSettings = DatabaseSettings()

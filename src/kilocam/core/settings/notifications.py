@@ -4,7 +4,7 @@ from typing import Annotated, Literal, Self
 
 from pydantic import Field, model_validator
 
-from kilocam.core.settings.fields import HOST_FORM, Section, checked_id, written_as
+from kilocam.core.settings.fields import HOST_FORM, TIME_OF_DAY, Section, checked_id, written_as
 from kilocam.core.types.camera_url import is_loopback
 
 _PRINTABLE = written_as(
@@ -12,9 +12,6 @@ _PRINTABLE = written_as(
 )
 _MAIL_HOST = written_as(
     f"({HOST_FORM})?", "write a name or an address alone, such as smtp.example.org"
-)
-_TIME_OF_DAY = written_as(
-    r"([01][0-9]|2[0-3]):[0-5][0-9]", "{!r} is no time of the day: write it as 07:00"
 )
 _MAIL_PORTS = {"starttls": 587, "tls": 465, "none": 25}
 MailAddress = Annotated[
@@ -45,7 +42,7 @@ class MailSettings(Section):
     """Addresses that get the digest. Required with `host`."""
     tenant: Annotated[str, checked_id("tenant")] = "default"
     """Tenant of the digest."""
-    at: Annotated[str, _TIME_OF_DAY] = "07:00"
+    at: Annotated[str, TIME_OF_DAY] = "07:00"
     """Time of day in the site's time zone. The digest is about the day before."""
 
     @model_validator(mode="after")

@@ -5,10 +5,14 @@ copy applies these changes first, so it has the state of the end of the backup.
 """
 
 import asyncio
+import gzip
+import hashlib
+import json
 import shutil
 import subprocess
 import tarfile
 import time
+import zlib
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -19,6 +23,7 @@ from kilocam.core.machine.process_progress import ProgressDeadline
 from kilocam.run.engines.postgres import EmbeddedPostgres
 
 _FILES, _CHANGES = "base.tar.gz", "pg_wal.tar.gz"
+_READ_BYTES = 1 << 20
 _START_S = 120.0
 _STOP_S = 60.0
 
@@ -38,11 +43,49 @@ def back_up_database(engine: EmbeddedPostgres, into: Path) -> None:
         # The fastest level: higher ones would take longer than copying.
         "--compress=client-gzip:1",
         "--checkpoint=fast",
+        "--manifest-checksums=SHA256",
         "--no-password",
     )
     if copied.returncode != 0:
         errors = copied.stderr.strip().splitlines() or [f"exit status {copied.returncode}"]
         raise KilocamError(f"the database could not be copied to {into}: {errors[-1]}")
+
+
+def verify_database(source: Path) -> None:
+    """Read a backup to its end, and compare it with the list of files that the server has sent.
+
+    Raises:
+        KilocamError: the backup is damaged.
+    """
+    try:
+        listed = json.loads((source / "backup_manifest").read_bytes())["Files"]
+        found = _read_archive(source / _FILES)
+        for each in listed:
+            size, checksum = found.get(each["Path"], (None, ""))
+            has_checksum = each.get("Checksum-Algorithm") == "SHA256"
+            if size != each["Size"] or (has_checksum and checksum != each["Checksum"]):
+                raise tarfile.TarError(f"{each['Path']} is missing or has changed")
+        if not any(size for size, _ in _read_archive(source / _CHANGES).values()):
+            raise tarfile.TarError(f"{_CHANGES} is empty")
+    except (OSError, EOFError, ValueError, KeyError, zlib.error, tarfile.TarError) as error:
+        raise KilocamError(
+            f"the database in {source} is damaged ({error}): check its disk, and use another backup"
+        ) from None
+
+
+def _read_archive(archive: Path) -> dict[str, tuple[int, str]]:
+    """Size and SHA-256 of each file. gzip checks its own sum only at the end of the stream."""
+    found = {}
+    with gzip.open(archive) as stream, tarfile.open(fileobj=stream, mode="r:") as files:
+        for member in files:
+            if content := member.isfile() and files.extractfile(member):
+                digest = hashlib.sha256()
+                while block := content.read(_READ_BYTES):
+                    digest.update(block)
+                found[str(Path(member.name))] = member.size, digest.hexdigest()
+        while stream.read(_READ_BYTES):
+            pass
+    return found
 
 
 def restore_database(engine: EmbeddedPostgres, source: Path) -> None:

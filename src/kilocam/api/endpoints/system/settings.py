@@ -39,6 +39,7 @@ class InstallationSettings(ApiModel):
     site: _Keys = Field(default={})
     http: _Keys = Field(default={})
     oidc: _Keys = Field(default={})
+    backup: _Keys = Field(default={})
 
     def by_key(self) -> _Keys:
         """The values by keys such as `llm.model`."""
