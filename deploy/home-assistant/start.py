@@ -1,13 +1,16 @@
 """The program of the add-on: it turns Home Assistant's folders and options into Kilocam's.
 
-`up` runs Kilocam. `backup` writes a backup for the Supervisor, which leaves the live data out.
+`up` runs Kilocam. `backup` renews the copy for the Supervisor, which leaves the live data out. The
+Supervisor calls it only while the add-on runs, so `up` keeps a recent copy too.
 """
 
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
+import time
 import tomllib
 from pathlib import Path
 from typing import Any
@@ -17,6 +20,9 @@ import httpx2
 PRIVATE = Path("/data")
 DATA, BACKUP, LAST_BROKER = PRIVATE / "data", PRIVATE / "backup", PRIVATE / "broker.json"
 STARTED = DATA / "started"
+READY = "run/address"
+"""Kilocam writes this file of its data directory when it has started."""
+RENEW_S = 6 * 3600
 FOOTAGE = Path("/media/kilocam")
 SETTINGS = Path("/config/kilocam.toml")
 
@@ -94,22 +100,53 @@ def prepare_data() -> None:
     FOOTAGE.mkdir(mode=0o700, exist_ok=True)
     if not os.path.lexists(link := DATA / "footage"):
         link.symlink_to(FOOTAGE)  # unlike a setting, it leaves the form for folders unlocked
-    if (BACKUP / "backup.json").exists() and not STARTED.exists():
+    has_backup = any(BACKUP.glob("kilocam-*")) or (BACKUP / "backup.json").exists()
+    if has_backup and not STARTED.exists():
         subprocess.run(kilocam("restore", BACKUP, "--replace"), check=True)
     STARTED.touch()
 
 
+def renew_backup() -> int:
+    """The old copy stays until the new one is verified; returns the exit status."""
+    status = subprocess.run(kilocam("backup", BACKUP, "--keep", "1"), check=False).returncode
+    if (
+        status == 0 and (BACKUP / "backup.json").exists()
+    ):  # a restored backup that is not in a series
+        for path in BACKUP.iterdir():
+            if not path.name.startswith(("kilocam-", "erasures-")):
+                shutil.rmtree(path) if path.is_dir() else path.unlink()
+    return status
+
+
+def run_with_backups(argv: list[str]) -> int:
+    """Renew the copy after the start, regularly, and after a stop or a crash."""
+    (DATA / READY).unlink(missing_ok=True)
+    server, due_s = subprocess.Popen(argv), 0.0
+    for number in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(number, lambda number, _: server.send_signal(number))
+    while server.poll() is None:
+        # Before the start, the command would take the data directory away from Kilocam.
+        if (DATA / READY).exists() and time.monotonic() >= due_s:
+            renew_backup()
+            due_s = time.monotonic() + RENEW_S
+        time.sleep(0.5)
+    if due_s or (DATA / READY).exists():  # else nothing has changed, or the data is of no use
+        renew_backup()
+    return server.returncode if server.returncode >= 0 else 128 - server.returncode
+
+
 def main() -> None:
-    """Become Kilocam."""
-    if sys.argv[1:] == ["backup"]:
-        shutil.rmtree(BACKUP, ignore_errors=True)
-        argv = kilocam("backup", BACKUP)
-    else:
+    """Run the command."""
+    if sys.argv[1:] != ["backup"]:
         prepare_data()
         os.environ |= variables(json.loads((PRIVATE / "options.json").read_text()))
-        argv = kilocam(*sys.argv[1:])
     for token in ("SUPERVISOR_TOKEN", "HASSIO_TOKEN"):
         os.environ.pop(token, None)
+    if sys.argv[1:] == ["backup"]:
+        sys.exit(renew_backup())
+    argv = kilocam(*sys.argv[1:])
+    if sys.argv[1:2] == ["up"]:
+        sys.exit(run_with_backups(argv))
     os.execvp(argv[0], argv)  # noqa: S606 - the image's own program
 
 

@@ -4,16 +4,19 @@ The Supervisor drops a key that it does not know in silence, so each key needs a
 """
 
 import json
+import os
 import re
 import runpy
 import shlex
 import subprocess
+import sys
 from functools import partial
 
 import pytest
 import yaml
 from testlib.containers import instructions
 from testlib.fake_supervisor import TOKEN, fake_supervisor
+from testlib.recorder_harness import wait_until
 from testlib.requirements import CHECKOUT
 
 from kilocam.core.settings import load_settings
@@ -60,6 +63,7 @@ RULES = {
     "ingress": switch,
     "ingress_port": number(1, 65535),
     "ingress_stream": switch,
+    "panel_admin": switch,
     "panel_icon": text(r"mdi:[a-z-]+"),
     "panel_title": text(),
     "services": list_of(text("(mqtt|mysql):(provide|want|need)")),
@@ -70,7 +74,6 @@ RULES = {
     "ports": table(text(r"\d+/(tcp|udp)"), lambda port: port is None or number(1, 65535)(port)),
     "backup": text("hot|cold"),
     "backup_pre": text(),
-    "backup_post": text(),
     "backup_exclude": list_of(text()),
     "options": table(text(), switch),
     "schema": table(text(), text(OPTION_TYPE)),
@@ -140,6 +143,43 @@ def test_supervisor_without_a_socket_gets_the_token(variables, tmp_path, monkeyp
     monkeypatch.setenv("SUPERVISOR_TOKEN", TOKEN)
     with fake_supervisor(tmp_path / "socket", "broker", 1883, needs_token=True):
         assert json.loads(variables(CONFIG["options"])["KILOCAM_STREAM"])[0]["secret"]
+
+
+_KILOCAM = """#!/bin/sh
+echo "$1" >> "$CALLS"
+[ "$1" = up ] || exit 0
+trap 'exit 0' TERM
+mkdir -p "$3/run"; touch "$3/run/address"
+until [ -e "$CALLS.crash" ]; do sleep 0.05; done; exit 7
+"""
+_START = """
+import pathlib, runpy, sys
+main, private = runpy.run_path(sys.argv.pop(1))["main"], pathlib.Path(sys.argv.pop(1))
+names = dict(PRIVATE="", DATA="data", BACKUP="backup", STARTED="data/started", FOOTAGE="media")
+main.__globals__.update({name: private / each for name, each in names.items()})
+main()
+"""
+
+
+@pytest.mark.parametrize("crashes", [False, True])
+def test_copy_for_backups_is_renewed_at_the_start_and_at_the_end(tmp_path, crashes):
+    """The Supervisor runs no `backup_pre` then. A script stands for Kilocam."""
+    calls, program = tmp_path / "calls", tmp_path / "kilocam"
+    program.write_text(_KILOCAM)
+    program.chmod(0o700)
+    calls.touch()
+    (tmp_path / "options.json").write_text(json.dumps(CONFIG["options"] | {"mqtt": False}))
+    (tmp_path / "backup/kilocam-20270101T000000Z").mkdir(parents=True)
+    env = os.environ | {"PATH": f"{tmp_path}:{os.environ['PATH']}", "CALLS": str(calls)}
+    argv = sys.executable, "-c", _START, FOLDER / "start.py", tmp_path, "up"
+    with subprocess.Popen(argv, env=env) as add_on:
+        try:
+            wait_until(lambda: "backup" in calls.read_text(), 60, "the first copy")
+        finally:
+            (tmp_path / "calls.crash").touch() if crashes else add_on.terminate()
+    assert calls.read_text().split() == ["restore", "up", "backup", "backup"]
+    assert add_on.returncode == 7 * crashes
+    assert "backup_post" not in CONFIG
 
 
 @pytest.mark.needs("git")
