@@ -232,7 +232,6 @@ def test_add_on_gives_home_assistant_live_pictures_and_survives_its_restore(came
             podman("healthcheck", "run", kilocam.name)
             kilocam.run(*shlex.split(config["backup_pre"]))
             archive(private, tmp_path / "archive", config["backup_exclude"])
-            kilocam.run(*shlex.split(config["backup_post"]))
             assert_clean_stop(kilocam)
             assert PASSWORD not in kilocam.log()
         assert list(media.rglob("*.kcw"))

@@ -126,6 +126,10 @@ def examine_form(form: FormName, installation: Installation) -> Iterator[CheckRe
             yield from examine_public_url(installation)
         case "oidc":
             yield from examine_oidc(settings.oidc)
+        case "backup" if settings.backup.path:
+            from kilocam.cli.backup.nightly import examine_backups  # loads the dumps
+
+            yield examine_backups(installation)
 
 
 def examine_cameras(settings: Settings) -> CheckResult:

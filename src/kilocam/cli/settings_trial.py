@@ -34,6 +34,7 @@ _GUARDED = {
     "analysis.likeness": "likeness",
     "analysis.speech_model": "speech",
     "storage.cold": "store folder",
+    "backup.path": "backup folder",
 }
 """The check that a new value must pass. The processes would start with it, but not work."""
 

@@ -146,7 +146,7 @@ class Playback:
 
     def erasure_version(self, key: CameraKey) -> Hashable:
         """For the keys of cached pictures, which may be older than their moment."""
-        return self.erased(key, 0, sys.maxsize)
+        return self.erased(key, 0, sys.maxsize), len(self._cache.erasures.current().moves(key))
 
     def _refuse_erased(self, key: CameraKey, at_us: int) -> None:
         """For a picture that was read before an erasure, and decoded after it."""
@@ -172,9 +172,10 @@ class Playback:
 
         return check
 
-    def _erased_near(self, wanted: FootageRange) -> Sequence[Span]:
-        """A clip begins at the key frame before its range."""
-        return self.erased(wanted.key, wanted.from_us - _LONGEST_US, wanted.to_us + _LONGEST_US)
+    def _erased_near(self, wanted: FootageRange) -> Hashable:
+        """A clip begins at the key frame before its range. A move puts other footage there."""
+        near = self.erased(wanted.key, wanted.from_us - _LONGEST_US, wanted.to_us + _LONGEST_US)
+        return near, len(self._cache.erasures.current().moves(wanted.key))
 
     async def playlist(
         self,
