@@ -339,6 +339,9 @@ CREATE TABLE kilocam.document (
     data jsonb NOT NULL
 );
 ALTER TABLE ONLY kilocam.document ADD CONSTRAINT document_pkey PRIMARY KEY (tenant, kind, id);
+CREATE TRIGGER note_person AFTER DELETE ON kilocam.document FOR EACH ROW WHEN (((old.kind = 'known person'::text) AND ((old.data ->> 'name'::text) <> ''::text) AND (CURRENT_USER <> 'kilocam_migrate'::name))) EXECUTE FUNCTION kilocam.note_removal('person');
+CREATE TRIGGER note_photo AFTER DELETE ON kilocam.document FOR EACH ROW WHEN (((old.kind = 'face photo'::text) AND (CURRENT_USER <> 'kilocam_migrate'::name))) EXECUTE FUNCTION kilocam.note_removal('photo');
+CREATE TRIGGER note_user AFTER DELETE ON kilocam.document FOR EACH ROW WHEN (((old.kind = 'user'::text) AND (CURRENT_USER <> 'kilocam_migrate'::name))) EXECUTE FUNCTION kilocam.note_removal('user');
 CREATE TRIGGER wake AFTER INSERT OR DELETE OR UPDATE ON kilocam.document FOR EACH STATEMENT EXECUTE FUNCTION kilocam.wake_outbox();
 GRANT SELECT,INSERT,DELETE ON TABLE kilocam.document TO kilocam_app;
 GRANT UPDATE(data) ON TABLE kilocam.document TO kilocam_app;
@@ -598,6 +601,21 @@ CREATE TABLE kilocam.migration (
 );
 ALTER TABLE ONLY kilocam.migration ADD CONSTRAINT migration_pkey PRIMARY KEY (schema, room, number);
 
+CREATE TABLE kilocam.moved_footage (
+    tenant text NOT NULL,
+    id text NOT NULL,
+    camera text NOT NULL,
+    start timestamp with time zone NOT NULL,
+    ends timestamp with time zone NOT NULL,
+    move jsonb NOT NULL,
+    created timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
+    CONSTRAINT moved_footage_check CHECK ((ends > start))
+);
+ALTER TABLE ONLY kilocam.moved_footage ADD CONSTRAINT moved_footage_pkey PRIMARY KEY (tenant, id);
+CREATE TRIGGER wake AFTER INSERT OR DELETE OR UPDATE ON kilocam.moved_footage FOR EACH STATEMENT EXECUTE FUNCTION kilocam.wake_outbox();
+GRANT SELECT,INSERT ON TABLE kilocam.moved_footage TO kilocam_app;
+SELECT kilocam.secure('kilocam.moved_footage');
+
 CREATE TABLE kilocam.notification (
     tenant text NOT NULL,
     id bigint NOT NULL,
@@ -740,6 +758,18 @@ ALTER TABLE ONLY kilocam.picture_check ADD CONSTRAINT picture_check_pkey PRIMARY
 CREATE TRIGGER not_erased BEFORE INSERT ON kilocam.picture_check FOR EACH ROW WHEN ((CURRENT_USER <> 'kilocam_migrate'::name)) EXECUTE FUNCTION kilocam.skip_erased_moment();
 GRANT SELECT,INSERT,DELETE ON TABLE kilocam.picture_check TO kilocam_app;
 SELECT kilocam.secure('kilocam.picture_check');
+
+CREATE TABLE kilocam.removal (
+    tenant text NOT NULL,
+    id text DEFAULT gen_random_uuid() NOT NULL,
+    kind text NOT NULL,
+    subject text NOT NULL,
+    created timestamp with time zone DEFAULT clock_timestamp() NOT NULL
+);
+ALTER TABLE ONLY kilocam.removal ADD CONSTRAINT removal_pkey PRIMARY KEY (tenant, id);
+CREATE TRIGGER wake AFTER INSERT OR DELETE OR UPDATE ON kilocam.removal FOR EACH STATEMENT EXECUTE FUNCTION kilocam.wake_outbox();
+GRANT SELECT,INSERT ON TABLE kilocam.removal TO kilocam_app;
+SELECT kilocam.secure('kilocam.removal');
 
 CREATE TABLE kilocam.retention_clock (
     single boolean DEFAULT true NOT NULL,
@@ -985,6 +1015,7 @@ CREATE TABLE kilocam.token (
     CONSTRAINT token_role_check CHECK ((role = ANY (ARRAY['admin'::text, 'operator'::text, 'viewer'::text, 'service'::text, 'site'::text])))
 );
 ALTER TABLE ONLY kilocam.token ADD CONSTRAINT token_pkey PRIMARY KEY (tenant, id);
+CREATE TRIGGER note_token AFTER UPDATE OF revoked ON kilocam.token FOR EACH ROW WHEN (((old.revoked IS NULL) AND (new.revoked IS NOT NULL) AND (CURRENT_USER <> 'kilocam_migrate'::name))) EXECUTE FUNCTION kilocam.note_removal('token');
 GRANT SELECT,INSERT ON TABLE kilocam.token TO kilocam_app;
 GRANT UPDATE(revoked) ON TABLE kilocam.token TO kilocam_app;
 SELECT kilocam.secure('kilocam.token');
@@ -1015,7 +1046,7 @@ CREATE TABLE kilocam.window_count (
 PARTITION BY RANGE (hour);
 ALTER TABLE ONLY kilocam.window_count ADD CONSTRAINT window_count_pkey PRIMARY KEY (tenant, camera, hour, version, outcome);
 CREATE INDEX window_count_tenant_hour_idx ON ONLY kilocam.window_count USING btree (tenant, hour);
-GRANT SELECT,INSERT,UPDATE ON TABLE kilocam.window_count TO kilocam_app;
+GRANT SELECT,INSERT,DELETE,UPDATE ON TABLE kilocam.window_count TO kilocam_app;
 SELECT kilocam.secure('kilocam.window_count');
 
 CREATE TABLE kilocam.window_pictures (
@@ -1050,7 +1081,7 @@ ALTER TABLE ONLY kilocam.window_state ADD CONSTRAINT window_state_pkey PRIMARY K
 CREATE TRIGGER add_stages AFTER INSERT ON kilocam.window_state REFERENCING NEW TABLE AS added FOR EACH STATEMENT EXECUTE FUNCTION kilocam.add_stages();
 CREATE TRIGGER add_stages_again AFTER UPDATE ON kilocam.window_state REFERENCING NEW TABLE AS added FOR EACH STATEMENT EXECUTE FUNCTION kilocam.add_stages();
 CREATE TRIGGER take_stages AFTER UPDATE ON kilocam.window_state REFERENCING OLD TABLE AS removed FOR EACH STATEMENT EXECUTE FUNCTION kilocam.take_stages();
-GRANT SELECT,INSERT,UPDATE ON TABLE kilocam.window_state TO kilocam_app;
+GRANT SELECT,INSERT,DELETE,UPDATE ON TABLE kilocam.window_state TO kilocam_app;
 SELECT kilocam.secure('kilocam.window_state');
 
 CREATE TABLE kilocam.window_state_folded (
@@ -1450,6 +1481,15 @@ begin
   perform set_config('kilocam.erased_end',
     extract(epoch from coalesce(max(ends), '-infinity'))::text, true)
   from kilocam.erasure where tenant = claimed;
+  return null;
+end $$;
+
+CREATE FUNCTION kilocam.note_removal() RETURNS trigger
+    LANGUAGE plpgsql
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS $$
+begin
+  insert into kilocam.removal (tenant, kind, subject) values (old.tenant, tg_argv[0], old.id);
   return null;
 end $$;
 

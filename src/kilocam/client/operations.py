@@ -1779,6 +1779,7 @@ class ClientOperations:
         site: dict[str, Any] = ...,
         http: dict[str, Any] = ...,
         oidc: dict[str, Any] = ...,
+        backup: dict[str, Any] = ...,
     ) -> schemas.InstallationSettings:
         """Change settings; the processes that read them restart."""
 
@@ -1791,7 +1792,16 @@ class ClientOperations:
         self,
         *,
         form: Literal[
-            "llm", "mail", "restream", "folders", "store", "speech", "detector", "address", "oidc"
+            "llm",
+            "mail",
+            "restream",
+            "folders",
+            "store",
+            "speech",
+            "detector",
+            "address",
+            "oidc",
+            "backup",
         ],
         changes: schemas.InstallationSettings = ...,
     ) -> schemas.SettingsChecks:
@@ -1809,6 +1819,7 @@ class ClientOperations:
         site: dict[str, Any] = ...,
         http: dict[str, Any] = ...,
         oidc: dict[str, Any] = ...,
+        backup: dict[str, Any] = ...,
     ) -> schemas.LanguageModels:
         """List the models of a language model server, with unsaved settings."""
 

@@ -553,6 +553,11 @@ class OperationStatus(TypedDict):
         "analyse_windows",
         "erase_tenant",
         "move_tenant",
+        "import_footage",
+        "analyse_import",
+        "shift_imported_footage",
+        "erase_footage",
+        "state_history",
     ]
     title: str
     state: str
@@ -1843,12 +1848,22 @@ class InstallationSettings(TypedDict):
     site: NotRequired[dict[str, Any]]
     http: NotRequired[dict[str, Any]]
     oidc: NotRequired[dict[str, Any]]
+    backup: NotRequired[dict[str, Any]]
 
 
 class SettingField(TypedDict):
     key: str
     form: Literal[
-        "llm", "mail", "restream", "folders", "store", "speech", "detector", "address", "oidc"
+        "llm",
+        "mail",
+        "restream",
+        "folders",
+        "store",
+        "speech",
+        "detector",
+        "address",
+        "oidc",
+        "backup",
     ]
     kind: Literal["text", "secret", "number", "switch", "list", "table"]
     description: str
