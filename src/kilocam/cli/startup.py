@@ -27,6 +27,7 @@ from kilocam.core.machine.open_file_limit import raise_file_limit
 from kilocam.core.settings import Settings
 from kilocam.core.settings.forms import values_read_by
 from kilocam.core.tasks import Tasks, supervise_all
+from kilocam.events.retention.data_disk import DataDiskWatch
 from kilocam.fleet import InvalidField, InvalidFleetRequest, check_camera_url
 from kilocam.recording.log import DiskIdentities, prepare_paths
 from kilocam.run.engines.nats import NatsEngine
@@ -167,6 +168,7 @@ class Startup:
         tasks: Tasks = {
             "storing the time": partial(store_time_regularly, installation.data.last_time),
             "measuring the memory": MemoryWatch(limit_bytes, analyses="analyst" in self._roles).run,
+            "measuring the data disk": DataDiskWatch(installation.data).run,
             "announcing the start": partial(self._print_when_ready, supervisor),
             "following the settings": partial(
                 follow_settings, installation, self._stages, supervisor

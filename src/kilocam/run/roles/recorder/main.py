@@ -34,7 +34,6 @@ from kilocam.core.background import align_pause, poll_in_thread
 from kilocam.core.failures import LastingFailure
 from kilocam.core.machine.heap import keep_freed_memory
 from kilocam.core.tasks import Tasks, Work
-from kilocam.events.retention.rule_store import size_in_settings
 from kilocam.fleet import AddressCipher, Keyring
 from kilocam.fleet.settings.stored_settings import SettingsState
 from kilocam.recording.footage_server import FootageServer
@@ -75,7 +74,7 @@ async def main(child: RoleProcess) -> None:
             LogOptions(
                 keep_us=storage.keep,
                 # No limit until the rules are read, which may have a higher one than the default.
-                max_size=size_in_settings(storage) or sys.maxsize,
+                max_size=storage.max_size or sys.maxsize,
                 pause_bytes=installation.limits.write_buffer_bytes(len(installation.footage)),
                 has_store=bool(storage.cold),
                 cipher=cipher,
