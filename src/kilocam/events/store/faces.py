@@ -65,6 +65,18 @@ class EventFaceStore:
                 transaction, key, event_id, face, person_id, is_news=True, boxes=boxes
             )
 
+    async def withdraw_name(
+        self, key: CameraKey, event_id: str, face: str, *, boxes: Sequence[Box]
+    ) -> bool:
+        """Replace the name of an event that has turned out to show somebody else too.
+
+        Returns False if it has no name any more; raises as `load_face`.
+        """
+        async with storage_transaction(self._database, key.tenant) as transaction:
+            return await _save(
+                transaction, key, event_id, face, "", is_news=True, boxes=boxes, only=[FACE_KNOWN]
+            )
+
     async def name_event(self, key: CameraKey, event_id: str, person_id: str) -> None:
         """Save whom a user has recognised, if anybody. That is no news for alerts and outputs."""
         face = FACE_KNOWN if person_id else FACE_NOT_SEEN
@@ -108,11 +120,13 @@ async def _save(
     *,
     is_news: bool,
     boxes: Sequence[Box] = (),
+    only: Sequence[str] = (),
 ) -> bool:
+    """`only` are the faces that may be replaced, in place of those before `face` in the order."""
     if face == FACE_KNOWN and not await hold_people(transaction, key.tenant, [person_id]):
         return False
     await transaction.execute(_EVENT_SQL["hold"], key.tenant, [key.partition])
-    replaced = list(_ORDER[: _ORDER.index(face)] if is_news else _ORDER)
+    replaced = list(only or (_ORDER[: _ORDER.index(face)] if is_news else _ORDER))
     at = (key.tenant, event_id, earliest_row_us([event_id]))
     values = (face, person_id, replaced, is_news, format_boxes(boxes))
     row = await transaction.fetchrow(_SQL["save_face"], *at, *values)

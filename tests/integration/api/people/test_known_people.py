@@ -282,6 +282,16 @@ async def test_removal_leaves_the_name_in_no_table(api, monkeypatch):
     assert (await admin.delete(f"/v1/people/{anna}")).status_code == 404
 
 
+async def test_name_is_withdrawn_from_an_event_that_shows_two_people(api):
+    anna, event = await know_anna(api), await api.see()
+    store = EventFaceStore(api.stores.database)
+    assert not await store.withdraw_name(GATE, event, "stranger", boxes=())
+    assert await store.save_face(GATE, event, "known", anna)
+    assert await store.withdraw_name(GATE, event, "stranger", boxes=())
+    stored = await api.stores.events.event("default", event)
+    assert (stored.face, stored.person_id) == ("stranger", "")
+
+
 async def test_name_that_is_saved_during_a_removal_goes_too(api, monkeypatch):
     anna, event = await know_anna(api), await api.see()
     store, publish, removals = EventFaceStore(api.stores.database), faces.publish_changes, []

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from typing import Protocol, override
 
 from kilocam.analysis.enrichments.declaration import (
@@ -32,7 +33,7 @@ from kilocam.core import SECOND_US, CameraKey, KilocamError, Window
 from kilocam.core.cache import Cache
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.geometry import Box
+from kilocam.core.types.geometry import Box, intersection
 from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 from kilocam.events.kinds.event_attributes import FACE_KNOWN, FACE_STRANGER
 from kilocam.events.kinds.stored_analysis import StoredAnalysis
@@ -67,6 +68,11 @@ class FaceStorage(Protocol):
         self, key: CameraKey, event_id: str, face: str, person_id: str, *, boxes: Sequence[Box]
     ) -> bool:
         """False if the event or the person is gone, or the event has this result or a better."""
+
+    async def withdraw_name(
+        self, key: CameraKey, event_id: str, face: str, *, boxes: Sequence[Box]
+    ) -> bool:
+        """Give a named event another `face`; False if it has no name any more."""
 
     async def load_gallery(self, tenant: str) -> FaceGallery:
         """All enrolled people, or an error: one who is left out would be a stranger."""
@@ -114,8 +120,9 @@ class FaceService(EnrichmentService[FaceVote]):
 
     @override
     def add_objects(self, window: Window, objects: Sequence[Contribution]) -> None:
-        for each in objects:
-            self._add(window.key, each)
+        people = [each for each in objects if each.label == PERSON]
+        for each in people:
+            self._add(window.key, each, others=people)
 
     @override
     def make_up(self, stored: StoredAnalysis) -> Iterator[None]:
@@ -165,7 +172,7 @@ class FaceService(EnrichmentService[FaceVote]):
         request.drop_votes(lambda at_us: self.is_erased(request.key, [at_us]))
         if verdict := request.news(self.clock.monotonic_us()):
             await self._save(request, verdict)
-        if request.stored == FACE_KNOWN or (request.stored and not request.waiting):
+        if request.is_settled or (request.stored and not request.waiting):
             self._queue.remove(request)
 
     @override
@@ -197,13 +204,20 @@ class FaceService(EnrichmentService[FaceVote]):
         self._reported.add(tenant)
         _model_failure(tenant).report(_NO_MODEL, valid_s=60)
 
-    def _add(self, key: CameraKey, person: Contribution) -> bool:
+    def _add(
+        self, key: CameraKey, person: Contribution, others: Sequence[Contribution] = ()
+    ) -> bool:
         if person.label != PERSON or key in self._off:
             return False
         id_, now_us = person.event_id, self.clock.monotonic_us()
         queued = self._queue.get(key, id_)
         vote = queued or self._votes.get(id_) or FaceVote(key=key, event_id=id_, opened_us=now_us)
-        if self._votes.put(id_, vote).stored == FACE_KNOWN:
+        self._votes.put(id_, vote)
+        if vote.stored and any(_overlap(person, each) for each in others if each is not person):
+            vote.meet()
+            if vote.stored == FACE_KNOWN:  # its face is checked when they have parted
+                return False
+        if vote.is_settled:
             return False
         vote.offer(self._large_enough(key, person.boxes), now_us)
         if not queued and (vote.waiting or not vote.stored):
@@ -248,14 +262,22 @@ class FaceService(EnrichmentService[FaceVote]):
         )
 
     async def _save(self, vote: FaceVote, verdict: FaceVerdict) -> None:
-        values = vote.key, vote.event_id, verdict.face, verdict.person_id
-        boxes = vote.boxes_for(verdict)
-        if await self.store("storing a face", lambda: self.storage.save_face(*values, boxes=boxes)):
-            vote.stored = verdict.face
+        values, boxes = (vote.key, vote.event_id, verdict.face), vote.boxes_for(verdict)
+        save = (
+            partial(self.storage.withdraw_name, *values, boxes=boxes)
+            if vote.stored == FACE_KNOWN
+            else partial(self.storage.save_face, *values, verdict.person_id, boxes=boxes)
+        )
+        if await self.store("storing a face", save):
+            vote.note_stored(verdict)
             self.counts["kept"] += 1
         else:
             vote.forget_votes()
             vote.retry_us = self.clock.monotonic_us() + RETRY_US
+
+
+def _overlap(one: Contribution, other: Contribution) -> bool:
+    return any(intersection(a.box, b.box) for a in one.boxes for b in other.boxes)
 
 
 def _model_failure(tenant: str) -> LastingFailure:

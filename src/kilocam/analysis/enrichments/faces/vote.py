@@ -9,6 +9,7 @@ from kilocam.analysis.enrichments.faces.person_pictures import best_boxes, is_ap
 from kilocam.core import SECOND_US, CameraKey
 from kilocam.core.types.geometry import Box
 from kilocam.events.kinds.analysis_results import TimedBox
+from kilocam.events.kinds.event_attributes import FACE_KNOWN, FACE_STRANGER
 
 NAME_VOTES, STRANGER_VOTES = 2, 3
 GONE_US = 12 * SECOND_US
@@ -21,6 +22,8 @@ _NEARER = 1.25
 """A box that is so much higher than all that were tried ends the pause."""
 _THOROUGH_TASKS = 4
 """Later tasks drop the pictures that they pass over."""
+_CHECKS_AFTER_MEETING = 4
+"""Tasks that look whether a named person is still the same."""
 _MAX_WAITING, _MAX_REMEMBERED = 12, 32
 
 
@@ -39,10 +42,36 @@ class FaceVote:
     waiting: list[TimedBox] = field(default_factory=list)
     """The best first."""
     task_count: int = 0
+    _named: FaceVerdict | None = None
+    """The name that this vote has stored, until it takes it back."""
+    _has_met: bool = False
+    """Since a name or `stranger` was stored, the tracker may have swapped it with somebody."""
+    _checks_left: int = 0
+    _is_mixed: bool = False
+    """The event shows two people, so it never gets a name again."""
     _next_us: int = 0
     _height: float = 0.0
     _tried_us: deque[int] = field(default_factory=lambda: deque(maxlen=_MAX_REMEMBERED))
     _votes: dict[int, tuple[FaceVerdict, Box | None]] = field(default_factory=dict)
+
+    @property
+    def is_settled(self) -> bool:
+        """Whether no further picture is wanted."""
+        return self._is_mixed or (self.stored == FACE_KNOWN and not self._checks_left)
+
+    def meet(self) -> None:
+        """Note that the person's box overlaps that of another person."""
+        self._has_met |= self.stored in (FACE_KNOWN, FACE_STRANGER)
+        if self._named:
+            self._votes.clear()
+            self._checks_left, self._next_us = _CHECKS_AFTER_MEETING, 0
+
+    def note_stored(self, verdict: FaceVerdict) -> None:
+        """Note the event's new `face`."""
+        self._is_mixed = self.stored == FACE_KNOWN
+        self.stored, self._named = verdict.face, verdict if verdict.face == FACE_KNOWN else None
+        if self._named or self._is_mixed:
+            self.waiting = []
 
     def offer(self, boxes: Iterable[TimedBox], now_us: int) -> None:
         """Add new pictures; a window may be offered several times."""
@@ -59,6 +88,8 @@ class FaceVote:
         """Note that these pictures were tried."""
         self._next_us = now_us + _PAUSES_S[min(self.task_count, len(_PAUSES_S) - 1)] * SECOND_US
         self.task_count += 1
+        is_confirmed = self._named is not None and self._agreement() == self._named
+        self._checks_left = 0 if is_confirmed else max(0, self._checks_left - 1)
         self._height = max(self._height, *(each.box[3] for each in boxes))
         self._tried_us.extend(each.at_us for each in boxes)
         kept = self.waiting if self.task_count < _THOROUGH_TASKS else ()
@@ -83,11 +114,16 @@ class FaceVote:
     def forget_votes(self) -> None:
         """Begin again, because the verdict was refused: its person may have been removed."""
         self._votes.clear()
-        self.stored = None
+        self.stored = self._named = None
 
     def news(self, now_us: int) -> FaceVerdict | None:
         """The verdict, if it is yet to be stored."""
-        if verdict := self._agreement():
+        verdict = self._agreement()
+        if verdict and self._has_met:  # a wrong name is worse than none
+            if self._named in (None, verdict):
+                return None
+            return verdict if verdict == STRANGER else NOT_SEEN
+        if verdict:
             return verdict if verdict.face != self.stored else None
         if self.stored or self.wants_task(now_us):
             return None

@@ -78,12 +78,14 @@ class Scene:
         readings = [replace(reading(self.angle, e.at_us), box=e.box) for e in pictures]
         return FaceOutcome(readings=readings, picture_size=self.size)
 
-    async def play(self, seconds, *, is_present=True):
+    async def play(self, seconds, *, is_present=True, meets=False):
         """Returns all that was stored."""
         for _ in range(seconds // 2):
             self._window += 1
             self.clock.advance(2 * S)
             objects = [make_contribution(1, self._window)] * is_present
+            if meets:
+                objects.append(make_contribution(1, self._window, ordinal=1))
             self.service.add_objects(window_at(self._window), objects)
             while request := await self.service.take():
                 try:
@@ -104,6 +106,31 @@ async def test_person_who_turns_round_late_is_first_not_seen(angle, verdict):
     assert await scene.play(60) == [NOT_SEEN, verdict]
     unseen, seen = (each.kwargs["boxes"] for each in scene.parts.save_face.await_args_list)
     assert (unseen, len(seen) >= 2) == ([], True)
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize(
+    ("before", "after", "withdrawn"),
+    [(0, 0, []), (0, -0.5, ["not_seen"]), (0, 1, ["stranger"]), (1, 0, [])],
+)
+async def test_person_who_may_have_been_swapped_gets_no_wrong_name(before, after, withdrawn):
+    scene, own = Scene(before), make_contribution(1, 1).event_id
+    await scene.play(10)
+    scene.angle = None
+    await scene.play(2, meets=True)
+    scene.angle = after
+    await scene.play(120)
+    saved = [each.args[2] for each in scene.parts.save_face.await_args_list if each.args[1] == own]
+    assert saved == ["stranger" if before else "known"]
+    assert [each.args[2] for each in scene.parts.withdraw_name.await_args_list] == withdrawn
+
+
+@pytest.mark.asyncio
+async def test_named_person_who_stays_alone_costs_nothing_more():
+    scene = Scene(0)
+    await scene.play(10)
+    count = scene.parts.do.await_count
+    assert (await scene.play(120), scene.parts.do.await_count) == ([ANNA], count)
 
 
 @pytest.mark.asyncio
