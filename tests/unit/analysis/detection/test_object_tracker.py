@@ -56,6 +56,16 @@ def test_doubtful_detection_opens_an_event_when_it_travels() -> None:
     assert len(_only(tracker).boxes) == 2
 
 
+def test_phone_stays_no_car_while_the_detector_misses_its_owner() -> None:
+    tracker = _tracker()
+    for at in (0, 0.25):
+        _step(tracker, at, _detection(0.1 + 0.08 * at, at=at, w=0.1))
+    for at in (0.5, 0.75, 1, 1.25):
+        phone = _detection(0.14 + 0.08 * at, at=at, label="car", w=0.02)
+        _step(tracker, at, replace(phone, is_guess=True))
+    assert _only(tracker).label == "person"
+
+
 def test_object_has_the_colours_of_most_detections() -> None:
     tracker = _tracker()
     for second, shares in enumerate(({"red": 0.6}, {"green": 0.3}, {}, {"red": 0.5, "blue": 0.4})):

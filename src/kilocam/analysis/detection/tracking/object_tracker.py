@@ -47,6 +47,7 @@ from kilocam.core.types.geometry import (
     Box,
     Segment,
     enclosing_box,
+    intersection,
     iou,
     overlaps,
 )
@@ -122,9 +123,10 @@ class Tracker:
     ) -> list[JudgedBox]:
         """Process one picture's detections, best first; returns what became of each.
 
-        `aspect` is the picture's width by height.
+        `aspect` is the picture's width by height. A guessed car that somebody holds is left out.
         """
         self._age(at_us, scene)
+        found = [each for each in found if not (each.is_guess and self._is_held(each))]
         novelty = {id(e): scene.novelty(e.box) if scene else Novelty.UNKNOWN for e in found}
         beings = [each for each in found if not is_thing(each)]
         scenery = [each for each in beings if novelty[id(each)] is Novelty.SCENERY]
@@ -237,6 +239,15 @@ class Tracker:
         """
         sightings = (track.sightings for track in self.tracks if len(track.sightings) > 1)
         return any(iou(each[0].box, each[-1].box) < MOVED_OVERLAP for each in sightings)
+
+    def _is_held(self, found: Detection) -> bool:
+        """Whether a box touches a person of a moment ago, whom this picture may have missed."""
+        return any(
+            track.kind == "person"
+            and abs(found.at_us - track.at_us) <= MATCH_HORIZON_US
+            and intersection(track.predicted(found.at_us), found.box)
+            for track in self.tracks
+        )
 
     def _moving(self, at_us: int) -> list[TrackedObject]:
         recent = (t for t in self.tracks if t.event_id and abs(at_us - t.at_us) <= PRESENT_US)
