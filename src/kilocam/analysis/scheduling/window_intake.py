@@ -125,7 +125,9 @@ class WindowIntake:
             queues.backlog.add(camera, newest)
         elif newest.stands_out or pending.stands_out or camera.active:
             newest.awaits_baseline = not (camera.threshold.is_trained or camera.active)
-            newest.may_be_noise = not (newest.stands_out or camera.active)
+            # A visit between two key frames shows only in the packets.
+            is_clear = camera.threshold.is_far_from_usual(pending.complexity[0])
+            newest.may_be_noise = not (newest.stands_out or camera.active or is_clear)
             queues.backlog.add(camera, newest)
         else:
             queues.backlog.skip_quiet(camera, newest)

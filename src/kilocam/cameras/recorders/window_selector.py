@@ -22,6 +22,8 @@ SILENT_US = 4_000_000
 """A stream is down if its newest window is this much older than that of the other stream."""
 _CLOCK_STEP_US = 10_000_000
 _MAX_HELD = 16
+_MAX_STEP_US = 3_000_000
+"""Windows of a stream that has no break begin at most this far apart."""
 
 
 @dataclass(slots=True)
@@ -33,6 +35,10 @@ class _Streams:
     published_main_us: int = 0
     held: deque[GopRef] = field(default_factory=lambda: deque(maxlen=_MAX_HELD))
     """The newest windows of the main stream; they take over if the sub stream has ended."""
+    last_sub: GopRef | None = None
+    """The newest published window, if it is of the sub stream."""
+    break_us: tuple[int, int] = (0, 0)
+    """The published windows around the sub stream's last break, which the main stream fills."""
     problem: str = ""
 
 
@@ -72,18 +78,28 @@ def _select_sub(streams: _Streams, ref: GopRef) -> Sequence[GopRef]:
     # Also for a window that is left out: with key frames in step, each of them would be.
     streams.sub_us = ref.start_us
     is_covered = 0 <= streams.published_main_us - ref.start_us < _CLOCK_STEP_US
-    return () if is_covered else (to_camera_window(ref),)
+    if is_covered:
+        return ()
+    last, streams.last_sub = streams.last_sub, ref
+    last_us = last.start_us if last else streams.published_main_us
+    longest_us = _MAX_STEP_US if last and last.session == ref.session else WINDOW_US
+    if ref.start_us - last_us <= longest_us:
+        return (to_camera_window(ref),)
+    streams.break_us = last_us, ref.start_us
+    missed = [each for each in streams.held if last_us < each.start_us < ref.start_us]
+    return (*missed, to_camera_window(ref))
 
 
 def _select_main(streams: _Streams, ref: GopRef) -> Sequence[GopRef]:
     streams.main_us = ref.start_us
+    if streams.break_us[0] < ref.start_us < streams.break_us[1]:  # it arrives after the sub stream
+        return (ref,)
     if abs(ref.start_us - streams.sub_us) <= SILENT_US:
         streams.held.append(ref)
         return ()
-    # The sub stream's last window ends somewhere within its length.
-    missed = [each for each in streams.held if each.start_us >= streams.sub_us + WINDOW_US // 2]
+    missed = [each for each in streams.held if each.start_us > streams.sub_us]
     streams.held.clear()
-    streams.published_main_us = ref.start_us
+    streams.published_main_us, streams.last_sub = ref.start_us, None
     return (*missed, ref)
 
 

@@ -252,7 +252,7 @@ def test_camera_with_a_change_is_analysed_despite_quiet_packets() -> None:
     assert harness.analyse_next() == ("a", 68)
 
 
-def offer_busy_window(harness: SchedulerWithClock) -> None:
+def offer_busy_window(harness: SchedulerWithClock, complexity: float = 110.0) -> None:
     """Let the window at 62 s of a quiet camera turn out busy."""
     harness.learn_quiet_scene("a", 60)
     harness.now = 60
@@ -262,7 +262,13 @@ def offer_busy_window(harness: SchedulerWithClock) -> None:
     harness.now = 62
     harness.offer("a", 62, complexity=100.0)
     harness.now = 64
-    harness.offer("a", 64, complexity=500.0)
+    harness.offer("a", 64, complexity=complexity)
+
+
+def test_visit_between_two_key_frames_is_analysed_if_its_packets_are_clear() -> None:
+    harness = SchedulerWithClock()
+    offer_busy_window(harness, complexity=500.0)
+    assert [harness.analyse_next(), harness.analyse_next()] == [("a", 64), ("a", 62)]
 
 
 def test_late_busy_window_is_analysed_if_motion_follows() -> None:

@@ -65,7 +65,14 @@ def test_no_time_is_left_out_however_the_sub_stream_fails(sends: list[bool], pha
     sub = [2 * n + phase for n, does in enumerate(sends) if does]
     times = sorted(ref.start_us for ref in select(range(0, 70, 2), sub))
     assert len(set(times)) == len(times)
-    assert max(later - earlier for earlier, later in pairwise(times)) <= 6 * S
+    assert max(later - earlier for earlier, later in pairwise(times)) <= 2 * S + 1
+
+
+def test_window_of_the_main_stream_that_arrives_late_fills_the_break() -> None:
+    selector = WindowSelector()
+    refs = _ref("gate", 0), _ref("gate.sub", 2.5), _ref("gate", 2), _ref("gate", 4)
+    found = [each for ref in refs for each in selector.select(ref)]
+    assert (starts(found, "h264"), starts(found, "h264/sub")) == ([0, 2], [2.5])
 
 
 def test_each_stream_has_its_own_activity_baseline() -> None:
