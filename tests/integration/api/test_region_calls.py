@@ -101,7 +101,8 @@ async def test_regions_answer_or_are_named(postgres, tmp_path, ten_seconds, monk
         assert there in (await admin.get("/v1/events")).text
         picture = ok(await admin.get(f"/v1/events/{there}"))["snapshot_url"]
         assert (await admin.get(picture)).status_code == 200
-        ok(await admin.post("/v1/cameras", json={"id": "north-gate", "url": "rtsp://127.0.0.1:9/"}))
+        moved = {"id": "north-gate", "url": "rtsp://127.0.0.1:9/", "same_camera": True}
+        ok(await admin.post("/v1/cameras", json=moved))
         await regions.links.directory.reload("default")
         found = str(ok(await admin.post("/v1/search", json={"query": "person"}))["items"])
         assert (here in found, there in found) == (True, False)

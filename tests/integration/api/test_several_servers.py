@@ -200,6 +200,22 @@ async def test_servers_go_on_without_the_queue_and_catch_up(pair) -> None:
     await until(has_ended)
 
 
+async def test_sign_out_and_used_link_reach_the_other_server_without_the_queue(pair, monkeypatch):
+    a, b, servers = pair
+    anna = await a.user("Anna", role="viewer")
+    copy, link = on(b, anna), {"link": a.stores.sessions.issue_link(VIEWER)}
+    servers.nats.kill()
+    monkeypatch.setattr("kilocam.core.bus.peers._ANSWER_S", 0.1)
+    ok(await a.client().post("/v1/session", json=link))
+    assert (await b.client().post("/v1/session", json=link)).status_code == 401
+    ok(await anna.delete("/v1/session"))
+
+    async def has_ended() -> bool:
+        return await status(copy) == 401
+
+    await until(has_ended)
+
+
 async def test_clips_masks_and_servers_are_shared(pair, monkeypatch: pytest.MonkeyPatch) -> None:
     a, b, servers = pair
     monkeypatch.setattr("kilocam.recording.evidence.clip_stores._PART_BYTES", 1000)

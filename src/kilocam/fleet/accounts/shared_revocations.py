@@ -1,8 +1,8 @@
 """Ended sessions, used links and used codes of all API servers.
 
 Each server checks requests against its own copy. Two key-value buckets hold all entries, and decide
-which server was first with a link or code. Without the queue a server decides alone, and adds its
-entries to the buckets afterwards.
+which server was first with a link or code. Without the queue the database decides and holds the
+entries. A server adds them to the buckets afterwards.
 """
 
 import asyncio
@@ -15,6 +15,14 @@ from dataclasses import dataclass
 from kilocam.core import HOUR_US, RetryDelay, now_us
 from kilocam.core.background import run_together
 from kilocam.core.bus import Bus, BusError, KeyValueChange, KeyValueStore, RevisionConflict
+from kilocam.fleet import (
+    SYSTEM,
+    Document,
+    DocumentStore,
+    FleetConflict,
+    FleetError,
+    FleetUnavailable,
+)
 from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.accounts.sessions import Revocations
 
@@ -22,6 +30,7 @@ _SHORT_S, _LONG_S = 2 * 3600, 32 * 86_400
 """How long the buckets keep entries: an hour and more beyond their end, for clocks that differ."""
 _SHORT_US = HOUR_US
 _CLAIM_S = 1.5
+_READ_DATABASE_S = 5
 _log = logging.getLogger(__name__)
 
 
@@ -35,6 +44,16 @@ class _Entry:
         return hashlib.sha256(self.name.encode()).hexdigest()[:32]
 
 
+class _StoredEntry(Document):
+    """An entry that was made while the queue was away."""
+
+    KIND = "ended session"
+    MAX_COUNT = 100_000
+
+    name: str
+    until_us: int
+
+
 class SharedRevocations:
     """Connects the `Revocations` of this process with the others; make it before entering `bus`."""
 
@@ -44,10 +63,16 @@ class SharedRevocations:
         self._unstored: dict[str, int] = {}
         self._loaded = {self._short: asyncio.Event(), self._long: asyncio.Event()}
 
-    def attach(self, local: Revocations, peers: ApiPeers, learned: Callable[[str], None]) -> None:
+    def attach(
+        self,
+        local: Revocations,
+        peers: ApiPeers,
+        documents: DocumentStore,
+        learned: Callable[[str], None],
+    ) -> None:
         """Share `local` from now on; `learned` gets each name that another server has added."""
         loop = asyncio.get_running_loop()
-        self._local, self._learned = local, learned
+        self._local, self._documents, self._learned = local, documents, learned
         self._topic = peers.topic("revocations", dict[str, int], self._merge)
 
         def claim(name: str, until_us: int) -> bool:
@@ -83,8 +108,32 @@ class SharedRevocations:
             return False
         except BusError, TimeoutError:
             self._unstored[entry.name] = entry.until_us
+            if not await self._claim_in_database(entry):
+                return False
         await self._topic.ask({entry.name: entry.until_us})
         return True
+
+    async def _claim_in_database(self, entry: _Entry) -> bool:
+        stored = _StoredEntry(id=entry.key, name=entry.name, until_us=entry.until_us)
+        with suppress(FleetError, TimeoutError):  # without both, a server decides alone
+            try:
+                async with asyncio.timeout(_CLAIM_S):
+                    await self._documents.put(SYSTEM, stored, replace=False)
+            except FleetConflict:
+                return False
+        return True
+
+    async def follow_database(self) -> None:
+        """Take over the entries of servers that have lost the queue, until cancelled."""
+        retry = RetryDelay(_log, "reading ended sessions", first_s=1, longest_s=_READ_DATABASE_S)
+        await retry.repeat(self._read_database, every_s=_READ_DATABASE_S)
+
+    async def _read_database(self) -> None:
+        with suppress(FleetUnavailable):  # Health shows that already
+            stored = await self._documents.list(SYSTEM, _StoredEntry)
+            await self._merge({e.name: e.until_us for e in stored if e.until_us > now_us()})
+            for expired in (each for each in stored if each.until_us + _SHORT_US < now_us()):
+                await self._documents.remove(SYSTEM, _StoredEntry, expired.id)
 
     async def _store_late(self) -> None:
         for name, until_us in list(self._unstored.items()):

@@ -21,7 +21,7 @@ async def test_question_about_a_film_needs_no_date(postgres, tmp_path, ten_secon
         shop, admin = linked.sites["shop"], linked.centre.admin()
         stores, archive = shop.api.stores, open_archive(shop.api.installation)
         await stores.fleet.remove_camera("default", "gate", actor="test")
-        await stores.fleet.ensure_camera("default", "gate", actor="test")
+        await stores.fleet.ensure_camera("default", "gate", actor="test", same_camera=True)
         status = site_status(shop.api.installation, stores.database, archive, str(uuid4()))
         await shop.report(cameras=await status.cameras())
         await note_import(stores.database, GATE, T0)

@@ -31,7 +31,7 @@ async def test_central_server_answers_about_a_film_in_silence(postgres, tmp_path
         stores, archive = shop.api.stores, open_archive(shop.api.installation)
         await put_rules(ida, dogs={"classes": ["dog"]})
         await stores.fleet.remove_camera("default", "gate", actor="test")
-        await stores.fleet.ensure_camera("default", "gate", actor="test")
+        await stores.fleet.ensure_camera("default", "gate", actor="test", same_camera=True)
         status = site_status(shop.api.installation, stores.database, archive, str(uuid4()))
         await shop.report(cameras=await status.cameras())
         await note_import(stores.database, GATE, T0)

@@ -177,7 +177,7 @@ async def test_camera_that_a_site_removes_and_adds_again_is_not_chosen(
         await enrol(admin, "Anna")
         await shop.stores.fleet.remove_camera("default", "gate", actor="test")
         again = CameraInput(id="gate", url="rtsp://camera.test/other")
-        await shop.stores.fleet.add_camera("default", again, actor="test")
+        await shop.stores.fleet.add_camera("default", again, actor="test", same_camera=True)
 
         assert not await linked.centre.application.site_people.update("default")
         assert ok(await admin.get("/v1/faces"))["cameras"] == ["shop-yard"]

@@ -49,13 +49,17 @@ class SharedApiState:
         peers.after_missed_change(users.reload_all)
         peers.after_missed_change(masks.reload_all)
         self._revocations.attach(
-            stores.sessions.revocations, peers, partial(forget_revoked_token, stores.fleet.tokens)
+            stores.sessions.revocations,
+            peers,
+            stores.fleet.documents,
+            partial(forget_revoked_token, stores.fleet.tokens),
         )
         tasks: dict[str, Work] = {
             "reporting the state of an API server": application.servers.run,
             "talking to other API servers": self._group.run,
             "catching up with other API servers": peers.run,
             "sharing ended sessions": self._revocations.run,
+            "reading ended sessions": self._revocations.follow_database,
             "receiving the models of analysts": self._models.group.run,
             "sharing the counts of requests": application.limit.run,
         }
