@@ -198,6 +198,6 @@ def _parse_entries(lines: Sequence[bytes]) -> list[AuditEntry]:
     return entries
 
 
-def _storable(entry: AuditEntry) -> list[object]:
+def _storable(entry: AuditEntry) -> tuple[object, ...]:
     """The values without characters that Postgres refuses: one entry would hold up all others."""
-    return [_REFUSED.sub("\ufffd", e) if isinstance(e, str) else e for e in astuple(entry)]
+    return tuple(_REFUSED.sub("\ufffd", e) if isinstance(e, str) else e for e in astuple(entry))

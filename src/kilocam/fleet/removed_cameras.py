@@ -6,6 +6,9 @@ So the id of a removed camera is given again only to the same camera, and a new 
 from collections.abc import Container
 from dataclasses import dataclass
 from itertools import chain, count
+from typing import Annotated
+
+from pydantic import Field
 
 from kilocam.core import redact_camera_url
 from kilocam.core.settings import CameraSettings
@@ -13,6 +16,14 @@ from kilocam.fleet.camera_urls import check_camera_url
 from kilocam.fleet.errors import FleetConflict
 
 _MAX_ID_LENGTH = 63
+SameCamera = Annotated[
+    bool | None,
+    Field(
+        description="If a removed camera has the id. True: it is that camera, with its footage, "
+        "masks, viewers and alerts. False: it is a new one, and gets the id `ID-new`. Default: an "
+        "`id` is refused, and an id that is made from a name gets `-new`."
+    ),
+]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

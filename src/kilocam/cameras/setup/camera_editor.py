@@ -29,7 +29,7 @@ from kilocam.fleet import (
 from kilocam.fleet.access import Caller
 from kilocam.fleet.access.tenant_reach import NetworkGuard, address_check
 from kilocam.fleet.camera_naming import check_name_is_free, free_id
-from kilocam.fleet.removed_cameras import choose_camera_id
+from kilocam.fleet.removed_cameras import SameCamera, choose_camera_id
 
 DetectUrl = Annotated[
     str,
@@ -53,14 +53,6 @@ CameraWeight = Annotated[
 ]
 SetupSite = Annotated[
     str, Field(max_length=63, description="Do it at this site, whose `edge.allow` must be `admin`.")
-]
-SameCamera = Annotated[
-    bool | None,
-    Field(
-        description="If a removed camera has the id. True: it is that camera, with its footage, "
-        "masks, viewers and alerts. False: it is a new one, and gets the id `ID-new`. Default: an "
-        "`id` is refused, and an id that is made from a name gets `-new`."
-    ),
 ]
 _DETAILS = frozenset({"name", "groups", "labels", "classes"})
 

@@ -8,7 +8,6 @@ from pydantic import Field
 from kilocam.cameras.importing.client import ImportClient
 from kilocam.cameras.importing.errors import ImportingError, NoRoomForImport, VideoRefused
 from kilocam.cameras.importing.messages import ImportReport, UploadedFile
-from kilocam.cameras.setup.camera_editor import SameCamera
 from kilocam.core import (
     DAY_US,
     MINUTE_US,
@@ -39,6 +38,7 @@ from kilocam.fleet import Camera, Fleet
 from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.accounts import UserDirectory
+from kilocam.fleet.removed_cameras import SameCamera
 
 MAX_IMPORT_FILES = 10_000
 """A week of files of a minute. The request for so many still fits the limit of 1 MiB."""
