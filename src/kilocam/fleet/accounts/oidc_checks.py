@@ -71,7 +71,7 @@ class ProviderChecker:
         tokens, every_us = await self.tokens.list(), min(_CHECK_US, self.settings.session)
         for gone in self._failures.keys() - {(each.id, each.checked_us) for each in tokens}:
             del self._failures[gone]
-        due = [e for e in tokens if not 0 <= self.clock.wall_us() - e.checked_us < every_us]
+        due = [e for e in tokens if abs(self.clock.wall_us() - e.checked_us) >= every_us]
         if due:
             provider = await OidcProvider.discover(self.settings)
             for token in due:
@@ -96,12 +96,14 @@ class ProviderChecker:
         except (DecryptionFailed, ProviderFailed) as error:
             if (until_us := self._end_of_confirmation(token, error)) is None:
                 raise
-            if await self.tokens.drop(token):
+            if await self.tokens.claim(token, now_us):  # unless the user has just signed in
                 _log.warning("user %s must sign in again: %s", token.id, error)
                 await self._confirm(tenant, token.id, until_us)
+                await self.tokens.drop(token)
             return
-        if await self.tokens.renew(token, str(answer.get("refresh_token") or secret)):
-            roles = await self._read_roles(provider, token, answer)
+        is_current = await self.tokens.renew(token, str(answer.get("refresh_token") or secret))
+        # Without groups the last sign-in keeps counting, and is not extended.
+        if is_current and (roles := await self._read_roles(provider, token, answer)):
             await self._confirm(tenant, token.id, now_us + CONFIRMED_US, **roles)
 
     def _end_of_confirmation(self, token: RefreshToken, error: Exception) -> int | None:
@@ -111,7 +113,7 @@ class ProviderChecker:
         another code or with none, as they do if the client may not refresh at all.
         """
         end_of_session_us = token.signed_in_us + self.settings.session
-        if not isinstance(error, ProviderFailed):  # the key file was lost
+        if not isinstance(error, ProviderFailed):  # another provider, or the key file was lost
             return end_of_session_us
         if error.code in _REFUSED_CLIENT:
             return None if token.has_worked else end_of_session_us

@@ -19,7 +19,7 @@ class RefreshToken(Document):
     owner: str
     sealed: str = Field(repr=False)
     signed_in_us: int
-    checked_us: int
+    checked_us: int = 0
     """When an API server has last begun to ask the provider with it."""
     has_worked: bool = False
     has_userinfo_groups: bool = False
@@ -28,9 +28,10 @@ class RefreshToken(Document):
 
 @dataclass(frozen=True, slots=True)
 class RefreshTokens:
-    """The encrypted tokens of the users of one tenant."""
+    """The encrypted tokens of the users of one tenant. They do not decrypt for another `issuer`."""
 
     tenant: str
+    issuer: str
     documents: DocumentStore
     cipher: AddressCipher
 
@@ -45,7 +46,6 @@ class RefreshTokens:
             owner=f"user/{user_id}",
             sealed=self._seal(user_id, secret),
             signed_in_us=now_us,
-            checked_us=now_us,
         )
         await self.documents.put(self.tenant, token)
 
@@ -67,11 +67,10 @@ class RefreshTokens:
             self.tenant, RefreshToken, user_id, lambda e: e.replace(has_userinfo_groups=True)
         )
 
-    async def drop(self, token: RefreshToken) -> bool:
-        """Remove a claimed token; false if a new sign-in has replaced it."""
-        if is_present := await self._change(token):
+    async def drop(self, token: RefreshToken) -> None:
+        """Remove a claimed token, unless a new sign-in has replaced it."""
+        if await self._change(token):
             await self.documents.remove(self.tenant, RefreshToken, token.id)
-        return is_present
 
     async def _change(self, token: RefreshToken, **changes: object) -> bool:
         is_unchanged = False
@@ -88,4 +87,4 @@ class RefreshTokens:
         return self.cipher.seal(secret, self._context(user_id))
 
     def _context(self, user_id: str) -> str:
-        return f"{self.tenant}/refresh token/{user_id}"
+        return f"{self.tenant}/refresh token/{user_id} at {self.issuer.rstrip('/')}"

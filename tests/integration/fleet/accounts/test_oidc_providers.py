@@ -252,10 +252,21 @@ async def test_sign_in_counts_for_one_session_if_the_provider_cannot_be_asked(ap
 async def test_groups_of_the_id_token_stay_if_a_refresh_has_none(api, provider):
     await provider.sign_in(api.client(), {"groups": ["it"]}, refresh="first")
     checks = Checks(api, provider)
+    before = checks.ann
+    checks.clock.advance(DAY_US)
     await checks.run(200, {"access_token": "a"})
-    assert checks.gets_messages
+    assert checks.ann == before
     await checks.renew(groups=["cooks"])
     assert (checks.gets_messages, provider.refreshed) == (False, ["first", "first"])
+
+
+async def test_token_is_not_sent_to_another_provider(api, provider):
+    await provider.sign_in(api.client(), {"groups": ["it"]}, refresh="first")
+    checks = Checks(api, provider)
+    tokens = replace(checks.checker.tokens, issuer="https://other.test")
+    await replace(checks.checker, tokens=tokens).check()
+    assert (provider.refreshed, await tokens.list()) == ([], [])
+    assert not checks.ann.is_confirmed(now_us() + DAY_US)
 
 
 async def test_user_from_before_the_checks_gets_a_week(api, provider):

@@ -105,6 +105,5 @@ def provider_checker(wiring: ApiWiring, rules: StoredRules) -> ProviderChecker:
 
 
 def _refresh_tokens(wiring: ApiWiring) -> RefreshTokens:
-    installation = wiring.installation
-    cipher = AddressCipher(installation.keyring)
-    return RefreshTokens(installation.settings.oidc.tenant, wiring.stores.fleet.documents, cipher)
+    oidc, cipher = wiring.installation.settings.oidc, AddressCipher(wiring.installation.keyring)
+    return RefreshTokens(oidc.tenant, oidc.issuer, wiring.stores.fleet.documents, cipher)
