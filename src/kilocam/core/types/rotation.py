@@ -104,7 +104,7 @@ class RotatedMask(tuple[Point, ...]):
     @classmethod
     def _to_json(cls, mask: object) -> dict[str, object]:
         if not isinstance(mask, cls):
-            raise PydanticSerializationUnexpectedValue  # the next type of the union is tried
+            raise PydanticSerializationUnexpectedValue("the next type of the union fits")
         rotations = [mask.history.present, *mask.history.earlier]
         return {"corners": [*mask], "rotations": rotations, "changed_us": mask.history.changed_us}
 

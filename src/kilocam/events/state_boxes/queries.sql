@@ -28,6 +28,10 @@ select true from state_box where tenant = $1 and id = $2 for update;
 -- Locks a box and marks it as changed; returns nothing if it has been removed.
 update state_box set changed = clock_timestamp() where tenant = $1 and id = $2 returning true;
 
+-- name: rotation
+-- The rotation of a camera; null for none.
+select (options->>'rotation')::int from camera where tenant = $1 and id = $2;
+
 -- name: add
 -- Adds a box. It is stored as in the picture that arrives, before the rotation of its camera.
 insert into state_box (tenant, id, camera, name, box, states) values ($1, $2, $3, $4, $5, $6);

@@ -20,7 +20,6 @@ from kilocam.events.kinds.state_boxes import (
     TaughtBox,
 )
 from kilocam.events.transactions import event_transaction, fetch_event_rows
-from kilocam.fleet.camera_rotation import load_rotation_history
 
 _SQL = load_queries("kilocam.events.state_boxes")
 
@@ -68,8 +67,7 @@ class StateBoxStore:
         async with event_transaction(self._database, key.tenant) as transaction:
             await transaction.execute(_SQL["hold_boxes"], key.tenant)
             _check_room(await load_state_boxes(transaction, key.tenant), key.camera, name)
-            rotations = await load_rotation_history(transaction, key.tenant, key.camera)
-            box = rotate_box(box, -rotations.present)
+            box = rotate_box(box, -(await transaction.fetchval(_SQL["rotation"], *key) or 0))
             await transaction.execute(
                 _SQL["add"], key.tenant, box_id, key.camera, name, box, [*map(asdict, states)]
             )
