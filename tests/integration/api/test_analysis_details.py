@@ -115,4 +115,8 @@ async def test_unanalysed_times_are_skipped_or_missing_windows_but_no_quiet_ones
     assert await times(40, 70) == await times(140, 200) == []
     monkeypatch.setattr(analysis_stats, "now_us", lambda: T0 + 90_000 * S)
     assert await times(130, 200) == [(at(140), at(200), "missed", None)]
-    assert await times(0, 80_000) == [overload, (at(138), at(80_000), "missed", None)]
+    first, *within_hour, last = await times(0, 80_000)
+    assert (first, last) == (overload, (at(138), at(80_000), "missed", None))
+    [(start, end, cause, _)] = within_hour  # the hour may end in it, or just before
+    assert at(78) <= start <= at(80)
+    assert (end, cause) == (at(120), "missed")

@@ -57,6 +57,16 @@ select camera, before as start_us, least(hour, $4) as end_us from (
 where least(hour, $4::timestamptz) - before > interval '5 minutes'
 order by 1, 2;
 
+-- name: sparse_hours
+-- Of the hours from $3 to $4 that have windows, the $5 that lack most. A full hour has 1800 or more.
+select hour as start_us from (
+  select hour, sum(windows) as windows, greatest(1800, max(sum(windows)) over ()) as most
+  from window_count
+  where tenant = $1 and camera = $2 and hour >= date_trunc('hour', $3::timestamptz, 'UTC') and hour < $4
+  group by hour
+) hours
+where windows > 0 and windows < 0.99 * most order by windows, hour desc limit $5;
+
 -- name: skipped_times
 -- The windows of a camera from $3 to $4 that were skipped although something may have moved, joined
 -- where less than $5 microseconds lie between them. Only the $6 hours with most of them are read. Each

@@ -38,7 +38,7 @@ MAX_CAMERAS = 20
 _BEFORE_US = 300_000_000
 """Earlier windows show the usual distance between the camera's windows."""
 _EXACT_HOURS = 6
-"""Of a longer time, a timeline reads only the sums of hours."""
+"""Of a longer time, a timeline reads the sums of hours, and then the hours that lack most."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -238,13 +238,14 @@ class BackfillRequestStore:
             missing = await _find_missing(
                 transaction, key.tenant, [key.camera], from_us, exact_us, to_us=to_us
             )
+            within_hours = await _find_missing_within_hours(transaction, key, from_us, exact_us)
         found = [UnanalysedTime(**row) for row in skipped] + [
             UnanalysedTime(
                 start_us=each.start_us,
                 end_us=each.end_us,
                 cause="waiting" if each.start_us > now_us - MAX_WAIT_US else "missed",
             )
-            for each in merge_spans(missing.get(key.camera, ()))
+            for each in merge_spans([*missing.get(key.camera, ()), *within_hours])
         ]
         return sorted(found, key=lambda each: each.start_us)
 
@@ -339,6 +340,24 @@ async def find_missing_windows(
     return await _find_missing(
         transaction, tenant, cameras[:MAX_CAMERAS], from_us, now_us - MAX_WAIT_US
     )
+
+
+async def _find_missing_within_hours(
+    transaction: Transaction, key: CameraKey, from_us: int, to_us: int
+) -> list[Span]:
+    """The sum of an hour shows that windows are missing, but not when."""
+    if from_us >= to_us:
+        return []
+    found = []
+    for hour in await transaction.fetch(
+        _SQL["sparse_hours"], *key, from_us, to_us, 2 * _EXACT_HOURS
+    ):
+        times = max(from_us, hour["start_us"]), min(to_us, hour["start_us"] + HOUR_US)
+        rows = await transaction.fetch(
+            _SQL["times_without_windows"], key.tenant, [key.camera], *times
+        )
+        found += [Span(start_us=row["start_us"], end_us=row["end_us"]) for row in rows]
+    return found
 
 
 async def _find_missing(
