@@ -59,6 +59,7 @@ def change_options(owner, it):
     owner.click("Cameras", "Change Gate")
     owner.front.get_by_text("Streams and functions").click()
     owner.field("Stream to record").select_option("both")
+    owner.field("Turn the picture").select_option("270")
     owner.field("Report trouble, such as a covered lens").select_option("false")
     owner.field("Write down what is said").select_option("false")
     owner.submit("Save", {"ONVIF address": "http://127.0.0.2/"})
@@ -70,7 +71,7 @@ def change_options(owner, it):
         owner.submit("Save", {"ONVIF address": before["onvif_url"]})
         owner.sees("Change saved")
         after = client.get_camera(id="gate")
-        assert (after["record"], after["health"]) == ("both", False)
+        assert (after["record"], after["health"], after["rotation"]) == ("both", False, 270)
         assert (after["ocr"], after["speech"]) == (True, False)
 
 

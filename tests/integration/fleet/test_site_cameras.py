@@ -10,6 +10,7 @@ from tests.integration.fleet.conftest import FleetFixture
 
 from kilocam.core.database import TenantDatabase
 from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.rotation import masks_for_rotation, rotate_rule
 from kilocam.fleet import CameraRuleStore, Principal, Role, SiteCameras, StoredRule
 from kilocam.fleet.access import Caller
 from kilocam.fleet.access.peers import ApiPeers
@@ -102,6 +103,20 @@ async def test_masks_of_a_removed_camera_are_applied(
     assert told[1] == told[2]
     for camera in ("north-gate", "north-yard"):
         assert await env.fleet.rules.masks("default", camera) == ("people",)
+
+
+@pytest.mark.asyncio
+async def test_masks_of_both_servers_follow_the_rotation_at_the_site(env: FleetFixture) -> None:
+    receiver, _, caller = _receiver(env)
+    machine, corner = uuid4(), ((0.0, 0.0), (0.3, 0.0), (0.3, 0.1))
+    mask = {"kind": "mask", "polygon": [*map(list, corner)]}
+    for rotation in (0, 90, 270):
+        gate = SiteCameraIn(id="gate", hides=[rotate_rule(mask, rotation)], rotation=rotation)
+        await receiver.report(caller, SiteReport(machine=machine, cameras=[gate]))
+        if not rotation:
+            await env.fleet.rules.put("default", "north-gate", "own", mask, actor="a")
+        hidden = await env.fleet.rules.masks("default", "north-gate")
+        assert masks_for_rotation(hidden, 0) == (corner, corner)
 
 
 @pytest.mark.asyncio

@@ -79,6 +79,25 @@ async def test_import_keeps_similar_cameras_apart_and_follows_groups(api, run, t
     assert (await retention(api))["two"][0] == "90d"
 
 
+async def test_import_turns_a_camera_and_says_what_it_keeps(api, run, tmp_path):
+    inputs = [{"path": "rtsp://a:{PIN}@127.0.0.1:9/side", "roles": ["detect", "record"]}]
+    side = {"ffmpeg": {"inputs": inputs, "output_args": {"detect": "-vf transpose=1"}}}
+    record = {"enabled": True, "retain": {"days": 3, "mode": "motion"}}
+    file, secrets = tmp_path / "config.json", tmp_path / "secrets.yaml"
+    file.write_text(json.dumps({"record": record, "cameras": {"side": side}}))
+    secrets.write_text("PIN: hidden\n")
+    assert "all footage for 3d, and its events for 10d" in await run(file, "--env-file", secrets)
+    assert (await retention(api))["side"] == ("3d", "10d")
+    assert ok(await api.admin().get("/v1/cameras/side"))["rotation"] == 90
+
+    ok(await api.admin().patch("/v1/cameras/side", json={"rotation": 180}))
+    side["zones"] = {"corner": {"coordinates": "0,0,0.5,0,0.5,0.25"}}
+    file.write_text(json.dumps({"record": record, "cameras": {"side": side}}))
+    assert "stays 180" in await run(file, "--env-file", secrets)
+    [zone] = ok(await api.admin().get("/v1/cameras/side/rules"))["items"]
+    assert zone["polygon"] == [[1, 0], [1, 0.5], [0.75, 0.5]]
+
+
 async def test_known_plates_are_added_to_a_list_whose_entries_stay(api, run, tmp_path, monkeypatch):
     inputs = [{"path": "rtsp://a:{YARD_SECRET}@127.0.0.1:9/new", "roles": ["record"]}]
     settings = {
