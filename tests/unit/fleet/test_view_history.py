@@ -42,6 +42,15 @@ def test_each_mask_fits_only_the_view_in_which_it_was_saved():
     assert hidden(moved.confirm(300 * S)) == [(99, 103)]
 
 
+def test_mask_that_is_saved_right_after_a_turn_belongs_to_its_end():
+    masks = [101 * S]
+    at_yard = visit(rest(ViewHistory(id="a"), YARD, 60), 100, "yard")
+    away = rest(visit(at_yard.arrived_for(masks), 103, "gate"), GATE, 110, left_s=109)
+    assert hidden(away, masks)[-1] == (102, None)
+    back = rest(visit(away, 200, "yard"), Position(0, 0.5, 0), 203, left_s=202)
+    assert hidden(back, masks)[-1] == (102, 204)
+
+
 def test_position_shows_turns_by_others_and_the_return():
     away = rest(rest(ViewHistory(id="a"), YARD, 60), GATE, 101, left_s=100)
     assert hidden(away) == [(99, None)]

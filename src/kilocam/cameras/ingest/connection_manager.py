@@ -451,8 +451,9 @@ class ConnectionManager:
         camera.frames += stream.frames
         camera.lost_packets += stream.lost_packets
         self._lost_in_ended_sessions += stream.lost_packets
-        if stream.has_begun:  # sound must not move the start of an outage
-            is_video_missing = isinstance(failure, NoVideo)
+        if stream.has_begun:
+            camera.cause, camera.reason = None, ""
+            is_video_missing = isinstance(failure, NoVideo)  # its sound must not date the outage
             camera.last_packet_us = stream.end_us if is_video_missing else stream.last_packet_us
         camera.missing_since_us = stream.end_us or stream.session.started_us
         camera.failures = failures_after_session(

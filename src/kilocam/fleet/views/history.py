@@ -118,9 +118,11 @@ class ViewHistory(Document):
 
     def head_for(self, preset: str) -> Self:
         """The camera has accepted the last `turn`, which leads to a preset."""
-        if self.has_positions or preset not in self.presets:  # a preset can be changed elsewhere
+        view = self.presets.get(preset)
+        # A preset can be changed elsewhere, so a position is the better proof.
+        if view is None or (self.has_positions and view in self.positions):
             return self.with_preset(preset)
-        return self._arrive(self.changes[-1][0], self.presets[preset])
+        return self._arrive(self.changes[-1][0], view)
 
     def with_preset(self, preset: str) -> Self:
         """A preset leads to `view`."""
@@ -189,6 +191,17 @@ class ViewHistory(Document):
         others = (each for each in self.confirmed if each[1] != self.view)
         return self.replace(confirmed=(*others, (now_us, self.view)))
 
+    def arrived_for(self, masks_us: Collection[int]) -> Self:
+        """A mask that was saved on the way shows that the camera had arrived by then.
+
+        Otherwise the next turn would continue that way, and the mask would count for its end.
+        """
+        if not self.changes or self.changes[-2][1] != MOVING:
+            return self
+        left_us, arrival_us = self._left_us + _CLOCK_MARGIN_US, self.changes[-1][0]
+        on_the_way = [each for each in masks_us if left_us < each < arrival_us]
+        return self._arrive(min(on_the_way), self.view) if on_the_way else self
+
     def shortened(self, masks_us: Collection[int]) -> Self:
         """Within `MAX_CHANGES`: the shortest of the older stays count as moves, and are hidden."""
         changes = list(self.changes)
@@ -243,8 +256,14 @@ class ViewHistory(Document):
         if not self.has_positions:
             return self
         known = (view for view, at in self.positions.items() if position.is_near(at))
-        view = next(known, self.view)
-        return self._arrive(min(now_us, self.changes[-1][0]), view).replace(
+        is_new = self.view not in self.positions
+        view = next(known, self.view if is_new else self.last_number + 1)
+        same = {self.view: view} if is_new else {}  # two numbers have turned out to be one view
+        arrived = self._arrive(min(now_us, self.changes[-1][0]), view)
+        return self.replace(
+            last_number=max(view, self.last_number),
+            changes=[(at_us, same.get(each, each)) for at_us, each in arrived.changes],
+            confirmed=[(at_us, same.get(each, each)) for at_us, each in self.confirmed],
             positions={view: position, **self.positions},
-            presets={token: view if v == self.view else v for token, v in self.presets.items()},
+            presets={token: same.get(each, each) for token, each in self.presets.items()},
         )

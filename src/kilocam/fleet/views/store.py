@@ -53,7 +53,7 @@ class ViewStore:
                 key.tenant,
                 ViewHistory,
                 key.camera,
-                lambda history: edit(history).shortened(masks_us),
+                lambda history: edit(history.arrived_for(masks_us)).shortened(masks_us),
             )
 
     async def watched(self, tenant: str) -> WatchedCameras:

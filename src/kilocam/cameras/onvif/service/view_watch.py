@@ -66,7 +66,8 @@ class ViewWatch:
         with suppress(FleetUnavailable, TimeoutError):
             watched = await self._load_watched(key.tenant)
         is_due = abs(now_us - positions.read_us) >= _UNMASKED_POLL_US
-        if watched is None or key.camera in watched.all or is_due:
+        matters = watched is None or key.camera in watched.all
+        if is_due or (matters and positions.is_told):
             positions.add(await head.read_position(), now_us)
         if watched is None:
             return
@@ -90,6 +91,8 @@ class _PositionLog:
     def __init__(self, store: ViewStore, key: CameraKey) -> None:
         self.key = key
         self.read_us = 0
+        self.is_told = True
+        """Whether the last reading had a position."""
         self._store = store
         self._position: Position | None = None
         self._position_us = self._saved_us = 0
@@ -97,7 +100,7 @@ class _PositionLog:
         self._left_us: int | None = None
 
     def add(self, position: Position | None, now_us: int) -> None:
-        self.read_us = now_us
+        self.read_us, self.is_told = now_us, position is not None
         if position is None:
             return
         self._is_steady = position.is_near(self._position)
