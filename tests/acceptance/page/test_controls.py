@@ -18,6 +18,7 @@ from tests.fakes.ptz_camera import decode, pitch_of, tone
 from kilocam.cameras.simulate import CameraGroup, SimulatedFleet, Simulator
 from kilocam.cameras.simulate.onvif.fleet import serve_devices, with_sub_streams
 from kilocam.cameras.simulate.onvif.ptz import add_ptz
+from kilocam.client import Client
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 HERTZ = 700
@@ -200,3 +201,21 @@ def test_missing_microphone_is_explained(site, host, cause):
 def test_viewer_gets_no_controls(site):
     with camera_page(site, "viewer") as page:
         expect(page.get_by_label("Camera controls")).to_have_count(0)
+
+
+def test_viewer_is_told_why_a_turned_camera_shows_nothing(site, tmp_path):
+    mask = {"kind": "mask", "polygon": [[0, 0], [0.2, 0], [0.2, 0.2], [0, 0.2]]}
+    with Client(site.server, site.token) as admin:
+        admin.put_rule(id="gate", name="window", **mask)
+        try:
+            with camera_page(site, role="viewer") as viewer, camera_page(site) as operator:
+                hidden = viewer.get_by_text("so its picture is hidden")
+                admin.move_camera(id="gate", tilt=-1, seconds=1)
+                expect(hidden).to_be_visible()
+                expect(button(operator, "The masks fit this view")).to_be_visible()
+                viewer.screenshot(path=tmp_path / "viewer.png")
+                operator.screenshot(path=tmp_path / "operator.png")
+                admin.go_to_preset(id="gate", preset=admin.list_presets(id="gate").items[-1].preset)
+                expect(hidden).to_have_count(0)
+        finally:
+            admin.remove_rule(id="gate", name="window")
