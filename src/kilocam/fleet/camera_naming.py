@@ -1,13 +1,22 @@
 """Keeps the names of cameras apart. An id stays when its camera is renamed, so it is no name."""
 
 from collections.abc import Collection, Container, Iterable
+from contextlib import suppress
 from itertools import count
 
 from kilocam.core.names import NamedCamera
 from kilocam.fleet.camera_details import id_from_name
-from kilocam.fleet.errors import FleetConflict
+from kilocam.fleet.errors import FleetConflict, FleetNotFound
+from kilocam.fleet.fleet import Fleet
 
 _MAX_STEM_CHARS = 55
+
+
+async def load_names(fleet: Fleet, tenant: str) -> dict[str, NamedCamera]:
+    """The cameras by id; none of a tenant that begins with its first camera."""
+    with suppress(FleetNotFound):
+        return {each.id: each for each in await fleet.camera_names(tenant)}
+    return {}
 
 
 def check_name_is_free(others: Iterable[NamedCamera], name: str, groups: Collection[str]) -> None:

@@ -74,6 +74,7 @@ class TurnRecorder:
         before, _ = await self.store.load(key)
         if (way := before.way_back) is None or way.at_us > self._clock.wall_us():
             return
+        other: WayBack | None = None
         try:
             async with self._on_the_way(key, before, None, way.preset, way):
                 if way.preset == HOME:
@@ -86,8 +87,6 @@ class TurnRecorder:
             if way.position is None:
                 raise
             other = way._replace(preset=None)
-        else:
-            other = None
         await self.store.change(
             key, lambda h: h.replace(way_back=other) if h.way_back == way else h
         )

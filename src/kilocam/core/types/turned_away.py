@@ -14,7 +14,7 @@ type TimeRanges = tuple[tuple[int, int], ...]
 """Starts and ends in microseconds, in order and without overlaps. An end is outside its range."""
 
 
-class TurnedAway(tuple[Point, ...]):  # noqa: SLOT001 - a subclass of tuple can have no slots
+class TurnedAway(tuple[Point, ...]):
     """The times at which a camera was turned away from the view in which its masks were drawn.
 
     It is one of the camera's `Redactions`, and a polygon around the whole picture. So code that
