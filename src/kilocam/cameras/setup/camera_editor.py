@@ -28,7 +28,7 @@ from kilocam.fleet import (
 )
 from kilocam.fleet.access import Caller
 from kilocam.fleet.access.tenant_reach import NetworkGuard, address_check
-from kilocam.fleet.camera_naming import check_name_is_free, free_id
+from kilocam.fleet.camera_naming import check_name_is_free, free_id, load_names
 from kilocam.fleet.removed_cameras import SameCamera, choose_camera_id
 
 DetectUrl = Annotated[
@@ -158,7 +158,7 @@ class CameraEditor:
         """Add a camera; its groups apply after the next refresh of the users."""
         removed = await self.fleet.removed_cameras(caller.tenant)
         id_ = given.choose_id(removed)
-        others = {each.id: each for each in await self.fleet.camera_names(caller.tenant)}
+        others = await load_names(self.fleet, caller.tenant)
         if given.name:
             check_name_is_free(others.values(), given.name, given.groups)
         if not given.id and id_ in others:  # that camera has another name now
@@ -196,7 +196,7 @@ class CameraEditor:
         change = _change(given)
         described = {name: getattr(given, name) for name in _DETAILS & changed}
         if "name" in changed:
-            others = {each.id: each for each in await self.fleet.camera_names(caller.tenant)}
+            others = await load_names(self.fleet, caller.tenant)
             if (own := others.pop(given.id, None)) and given.name != own.name:
                 groups = given.groups if "groups" in changed else own.groups
                 check_name_is_free(others.values(), given.name or given.id, groups)
