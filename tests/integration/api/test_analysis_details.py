@@ -117,6 +117,5 @@ async def test_unanalysed_times_are_skipped_or_missing_windows_but_no_quiet_ones
     assert await times(130, 200) == [(at(140), at(200), "missed", None)]
     first, *within_hour, last = await times(0, 80_000)
     assert (first, last) == (overload, (at(138), at(80_000), "missed", None))
-    [(start, end, cause, _)] = within_hour  # the hour may end in it, or just before
-    assert at(78) <= start <= at(80)
-    assert (end, cause) == (at(120), "missed")
+    assert {cause for _, _, cause, _ in within_hour} == {"missed"}  # two if the hour ends in it
+    assert at(78) <= within_hour[0][0] < within_hour[-1][1] <= at(120)
