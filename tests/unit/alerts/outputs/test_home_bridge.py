@@ -137,6 +137,17 @@ async def test_picture_goes_if_a_new_mask_cannot_be_applied(monkeypatch):
     assert published.get_nowait() == b""
 
 
+async def test_picture_goes_with_its_footage(monkeypatch):
+    monkeypatch.setattr(pictures, "RECHECK_S", 0)
+    home, published = MemoryHome("gate"), asyncio.Queue()
+    home.picture = AsyncMock(side_effect=[b"seen", b"seen", KilocamError("no footage")])
+    last = pictures.LastPictures(home, lambda _, jpeg: published.put(jpeg))
+    last.follow(home.cameras)
+    last.update(outgoing(7))
+    async with asyncio.timeout(60), in_background(last.run()):
+        assert [await published.get(), await published.get()] == [b"seen", b""]
+
+
 async def test_picture_comes_although_its_footage_is_very_late(monkeypatch):
     monkeypatch.setattr(pictures, "PAUSE_S", 0)
     monkeypatch.setattr(pictures, "_POLL_S", 0)

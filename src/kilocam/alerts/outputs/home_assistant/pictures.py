@@ -17,6 +17,8 @@ PAUSE_S = 2.0
 QUICK_TRIES = 10
 MAX_PAUSE_S = 600.0
 """Footage of a site may come hours after its event. So later tries go on, ever more rarely."""
+RECHECK_S = 3600.0
+"""A picture leaves the broker after this time at the latest, once its footage is deleted."""
 LIVE_PAUSE_S, QUIET_LIVE_PAUSE_S = 1.0, 5.0
 """Between two live pictures, while a sensor of the camera is on and while none is."""
 _POLL_S = 0.2
@@ -70,8 +72,10 @@ class LastPictures:
         """Work until cancelled, for half of the time at most."""
         while True:
             for id_, picture in self._cameras.items():
-                if picture.is_wanted and picture.next_s <= (begun_s := time.monotonic()):
-                    await self._renew(id_, picture)
+                begun_s = time.monotonic()
+                is_old = bool(picture.shown) and begun_s >= picture.tried_s + RECHECK_S
+                if is_old or (picture.is_wanted and picture.next_s <= begun_s):
+                    await self._renew(id_, picture, is_old=is_old)
                     picture.tried_s = begun_s
                     await asyncio.sleep(time.monotonic() - begun_s)
             await asyncio.sleep(_POLL_S)
@@ -81,12 +85,14 @@ class LastPictures:
         shown = [id_ for id_, picture in self._cameras.items() if picture.shown]
         await asyncio.gather(*(self._publish(id_, b"") for id_ in shown))
 
-    async def _renew(self, id_: str, picture: _CameraPicture) -> None:
+    async def _renew(self, id_: str, picture: _CameraPicture, *, is_old: bool) -> None:
         picture.is_wanted = False
         try:
             known = filter(None, (await self._home.last_event(id_), picture.delivered))
             event = max(known, key=lambda each: each.start_us, default=None)
             if event and event == picture.shown:
+                if is_old:  # only to see whether its footage still exists
+                    await self._home.picture(id_, event.best_us)
                 return
             jpeg = await self._home.picture(id_, event.best_us) if event else b""
         except Exception as error:  # noqa: BLE001 - one camera must not end the task of all
