@@ -13,6 +13,7 @@ from kilocam.events.errors import EventsNotFound
 from kilocam.events.search.event_queries import EventQueries
 from kilocam.events.store.change_feed import ChangeFeed
 from kilocam.events.types import Event
+from kilocam.events.visibility.audience import for_outside
 from kilocam.events.visibility.picture_checks import PictureChecks
 
 _POLL_S = 1.0
@@ -68,8 +69,9 @@ class AlertChecker:
                 return False
             self._served[tenant] = [*(e for e in served if e != check.camera), check.camera]
             try:
-                event = await self.events.event(tenant, check.event)
-            except EventsNotFound:  # it was withdrawn, and alerts without an event are left out
+                with for_outside(tenant):
+                    event = await self.events.event(tenant, check.event)
+            except EventsNotFound:  # withdrawn or hidden: alerts without an event are left out
                 return True
             fits = await self._judge(tenant, event, check.description)
         await self.queue.settle(tenant, check, event, fits=fits)

@@ -1,10 +1,11 @@
 """Compares events with the fields of conditions; `matcher.py` has the order of these steps."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
 from kilocam.alerts.condition import ALL_HOURS, ANY_PLATE, Condition
 from kilocam.alerts.match import Check, Match, MatchScope, Watch
+from kilocam.core.database import Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.plates import match_plate
 from kilocam.events import Event
@@ -71,7 +72,8 @@ def _fits_zone(watch: Watch, event: Event) -> bool:
     return not watch.condition.zones or any(e in watch.condition.zones for e in event.zones)
 
 
-def _fits_colour(watch: Watch, event: Event) -> bool:
+def fits_colour(watch: Watch, event: Event) -> bool:
+    """Whether an event has one of the wanted colours, if there are any."""
     return not watch.condition.colours or any(e in watch.condition.colours for e in event.colours)
 
 
@@ -92,7 +94,7 @@ def _fits_attributes(watch: Watch, event: Event) -> bool:
     return watch.attributes is None or watch.attributes.accepts(event)
 
 
-FILTERS = (_fits_class, _fits_attributes, _fits_zone, _fits_colour, _fits_plate, _fits_phrases)
+FILTERS = (_fits_class, _fits_attributes, _fits_zone, fits_colour, _fits_plate, _fits_phrases)
 """Tests that need only the event."""
 
 
@@ -108,20 +110,30 @@ async def _keep_listed(scope: MatchScope, matches: Sequence[Match]) -> list[Matc
     return [e for e in matches if (event := named[e.event.id]) and e.condition.accepts_plate(event)]
 
 
-async def _keep_words(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
-    """Words such as "the" are too common for full-text search, and do not count."""
-    starts = {each.event.id: each.event.start_us for each in matches}
-    wanted = {words for each in matches for words in each.condition.words}
-    rows = await scope.transaction.fetch(
-        _SQL["events_with_words"], scope.tenant, list(wanted), list(starts), list(starts.values())
-    )
+async def find_with_words(
+    transaction: Transaction, tenant: str, asked: Sequence[tuple[Event, Condition]]
+) -> Callable[[Event, Condition], bool]:
+    """A test for these pairs: whether the event has the words of the condition.
+
+    Words such as "the" are too common for full-text search, and do not count.
+    """
+    starts = {event.id: event.start_us for event, _ in asked}
+    wanted = list({words for _, condition in asked for words in condition.words})
+    query = _SQL["events_with_words"], tenant, wanted, list(starts), list(starts.values())
+    rows = await transaction.fetch(*query) if asked else ()
     having = {row["words"]: frozenset(row["events"]) for row in rows}
 
-    def has_words(match: Match) -> bool:
-        found = [match.event.id in having[e] for e in match.condition.words if e in having]
-        return bool(found) and all(found)
+    def has_words(event: Event, condition: Condition) -> bool:
+        found = [event.id in having[each] for each in condition.words if each in having]
+        return (bool(found) and all(found)) or _is_known_by_plate(condition, event)
 
-    return [e for e in matches if has_words(e) or _is_known_by_plate(e.condition, e.event)]
+    return has_words
+
+
+async def _keep_words(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
+    asked = [(each.event, each.condition) for each in matches]
+    has_words = await find_with_words(scope.transaction, scope.tenant, asked)
+    return [each for each in matches if has_words(each.event, each.condition)]
 
 
 async def _keep_ridden(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:

@@ -24,6 +24,7 @@ from kilocam.events import Event
 from kilocam.events.imported_ranges import load_event_ranges
 from kilocam.events.plates.disclosure import LoadPlates
 from kilocam.events.transactions import event_transaction
+from kilocam.events.visibility.audience import for_outside, show_to_audience
 from kilocam.fleet import CameraDetails, DocumentStore, FleetUnavailable, list_documents
 from kilocam.fleet.plates.lists import PlateDirectory
 from kilocam.fleet.tenant_choices import ChosenTimeZone
@@ -79,14 +80,22 @@ class Matcher:
 
         Their time is the newest one of the event, which is when an object has just entered a zone.
         With `at_first_sight` it is the first one since `from_us`, as suits events that are over.
+        They are for messages, so nothing that a mask hides matches, and the events lack it.
         """
         watches = watches if isinstance(watches, Watches) else Watches(watches)
         if not events or not any(each.is_for_events for each in watches.all):
             return []
-        async with event_transaction(self._database, tenant) as transaction:
-            return await self.match_in(
-                transaction, tenant, watches, events, from_us=from_us, at_first_sight=at_first_sight
-            )
+        with for_outside(tenant):
+            async with event_transaction(self._database, tenant) as transaction:
+                shown = await show_to_audience(transaction, tenant, events)
+                return await self.match_in(
+                    transaction,
+                    tenant,
+                    watches,
+                    shown,
+                    from_us=from_us,
+                    at_first_sight=at_first_sight,
+                )
 
     async def match_in(
         self,
@@ -98,7 +107,7 @@ class Matcher:
         from_us: int = 0,
         at_first_sight: bool = False,
     ) -> list[Match]:
-        """The same in a transaction of the caller."""
+        """The same in a transaction of the caller, who decides whether masks apply."""
         groups = {}
         if watches.has_groups:
             cameras = list({each.camera for each in events})

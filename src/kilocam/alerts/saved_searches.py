@@ -12,6 +12,7 @@ from uuid import UUID
 
 from kilocam.alerts.check_queue import queue_checks, release_checks
 from kilocam.alerts.checks import mark_plate
+from kilocam.alerts.masked_alerts import drop_hidden_alerts
 from kilocam.alerts.match import Match
 from kilocam.alerts.matcher import Matcher
 from kilocam.alerts.old_searches import repair_old_searches
@@ -32,6 +33,7 @@ from kilocam.events.transactions import (
     use_custom_plans,
 )
 from kilocam.events.types import event_from_row
+from kilocam.events.visibility.audience import for_everybody, for_outside, show_to_audience
 
 _SQL = load_event_queries("kilocam.alerts", "saved_searches.sql")
 
@@ -214,10 +216,11 @@ class SavedSearchStore:
             with map_event_errors():
                 await repair_old_searches(self._database, self._event_queries, tenant)
             self._updated_tenants.add(tenant)
-        for _ in range(_MAX_BATCHES):
-            async with event_transaction(self._database, tenant) as transaction:
-                if not await self._search_changes(transaction, tenant):
-                    break
+        with for_everybody():
+            for _ in range(_MAX_BATCHES):
+                async with event_transaction(self._database, tenant) as transaction:
+                    if not await self._search_changes(transaction, tenant):
+                        break
 
     async def _search_changes(self, transaction: Transaction, tenant: str) -> bool:
         """Apply all searches to changed events; return whether there are more."""
@@ -249,7 +252,7 @@ class SavedSearchStore:
             r["event"]: (r["start_us"] - LONG_EVENT_US, r["start_us"] + LONG_EVENT_US) for r in rows
         }
         events = {each.id: each for each in await fetch_events(transaction, tenant, starts)}
-        return tuple(
+        alerts = [
             Alert(
                 number=row["number"],
                 search=watch.search.name,
@@ -261,7 +264,11 @@ class SavedSearchStore:
             )
             for row in rows
             if row["event"] in events and (watch := searches.get(row["search"]))
-        )
+        ]
+        watches = {
+            each.search.name: each for each in searches.values() if each.origin == self._origin
+        }
+        return await drop_hidden_alerts(transaction, tenant, alerts, watches)
 
 
 async def _store_matches(transaction: Transaction, tenant: str, matches: Sequence[Match]) -> None:
@@ -271,7 +278,11 @@ async def _store_matches(transaction: Transaction, tenant: str, matches: Sequenc
     if rows := [(e.watch.name, e.event.id, e.event.start_us, {**e.detail}) for e in plain]:
         await transaction.execute(_SQL["add_alerts"], tenant, *map(list, zip(*rows, strict=True)))
     if described := [each for each in first.values() if each.condition.description]:
-        await queue_checks(transaction, tenant, described)
+        with for_outside(tenant):  # a model gets only pictures with masks
+            events = list({each.event.id: each.event for each in described}.values())
+            shown = {e.id: e for e in await show_to_audience(transaction, tenant, events)}
+        if due := [replace(e, event=shown[e.event.id]) for e in described if e.event.id in shown]:
+            await queue_checks(transaction, tenant, due)
 
 
 def describe_taken_name(name: str) -> str:

@@ -23,6 +23,7 @@ from pydantic_core import to_json
 
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
+from kilocam.events.visibility.audience import for_caller
 from kilocam.fleet import Role
 from kilocam.fleet.access import BinaryAnswer, Caller, Reach
 from kilocam.sites.forwarding.dispatcher import Dispatcher, Runs
@@ -41,6 +42,7 @@ _AUDITED_VALUES = frozenset({
     "preset", "plates", "routes", "title", "timezone", "reviewed", "seen", "max_bytes", "site",
     "event_id", "right_class", "dismissed",
     "accept_notice", "viewers_see_names", "outputs_get_names", "box_id", "state", "file_name",
+    "unmasked",
 })  # fmt: skip
 """Fields whose values the audit log shows. Others may be secret, so it only names them."""
 _AUDITED_AT_REGIONS = frozenset({"query", "question"})
@@ -157,8 +159,9 @@ class Endpoint[In: BaseModel, Out](
         return caller
 
     async def run(self, caller: Caller, given: In) -> Out:
-        """Call it for an authorised caller, and note a success in the audit log."""
-        result = await self.call(caller, given)
+        """Call it for an authorised caller, with its masks, and note a success in the audit log."""
+        with for_caller(caller):
+            result = await self.call(caller, given)
         subject = self.subject(result) if self.subject else ""
         self.audit(caller, given, getattr(result, "name", ""), subject)
         if caller.silent_regions and isinstance(result, RegionalAnswer):

@@ -45,6 +45,7 @@ from kilocam import __version__
 from kilocam.api.catalogue import Catalogue, Endpoint, close_body
 from kilocam.api.input_checks import add_text_limits, call_endpoint, read_query
 from kilocam.api.problems import ProblemTranslator
+from kilocam.events.visibility.audience import for_outside
 from kilocam.fleet.access import BinaryAnswer, Caller, Problem, role_allows
 
 SCHEME = "kilocam://"
@@ -221,10 +222,14 @@ class McpTools:
 
 
 async def answer_message(server: Server[Any], scope: Scope, receive: Receive, send: Send) -> None:
-    """Answer one message of `request.state.caller` with the SDK; its tasks end here."""
+    """Answer one message of `request.state.caller` with the SDK; its tasks end here.
+
+    A language model reads the answer, so masks apply whatever the caller's role is.
+    """
     manager = StreamableHTTPSessionManager(server, json_response=True, stateless=True)
-    async with manager.run():
-        await manager.handle_request(scope, receive, send)
+    with for_outside(Request(scope).state.caller.tenant):
+        async with manager.run():
+            await manager.handle_request(scope, receive, send)
 
 
 def get_request(context: McpContext) -> Request:

@@ -38,6 +38,7 @@ from kilocam.api.sse import (
     wants_sse,
 )
 from kilocam.core import KilocamError
+from kilocam.events.visibility.audience import for_caller
 from kilocam.fleet.access import BinaryAnswer, Caller, Problem
 from kilocam.fleet.access.long_calls import OperationStatus
 
@@ -215,7 +216,8 @@ async def _respond(
     elif wants_sse(request):
         events = endpoint.stream(caller, taken)
         try:
-            return await endpoint_sse_response(request, events, check_access)
+            with for_caller(caller):  # the work of the stream begins with its first event
+                return await endpoint_sse_response(request, events, check_access)
         finally:  # only now it is known whether regions are asked
             endpoint.audit(caller, taken)
     else:

@@ -1,10 +1,11 @@
 """Answers a question: by the grammar if it reads every word, or else by a connected model."""
 
 import asyncio
-from collections.abc import AsyncIterator, Collection, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Callable, Collection, Sequence
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext
 from dataclasses import replace
 from datetime import UTC, tzinfo
+from functools import partial
 from itertools import chain
 
 from kilocam.ask.alert_conditions import (
@@ -53,6 +54,9 @@ AUDIO_RETRY_S = 3.0
 _MAX_READS_WITH_TOOLS = 4 * MAX_READS
 _PICTURE_SHARE = 4
 """One call of a tool may spend a quarter of the question's time on pictures."""
+ModelAudience = Callable[[], AbstractAsyncContextManager[bool]]
+"""Within it, all masks apply to what is read. It tells whether there are any."""
+_without_masks: ModelAudience = partial(nullcontext, False)
 
 
 class AskService:
@@ -92,10 +96,12 @@ class AskService:
         open_data: OpenData,
         report_step: ReportStep,
         without_plates: Collection[str] = (),
+        for_model: ModelAudience = _without_masks,
     ) -> Reply:
         """Return the answer, or the reason why there is none; `report_step` gets each step.
 
-        The reads fill `without_plates` with the regions that have switched plates off.
+        The reads fill `without_plates` with the regions that have switched plates off. A
+        connected model reads within `for_model`.
 
         Raises:
             ToolRefused: data could not be read, or the caller may not see it.
@@ -123,7 +129,9 @@ class AskService:
                     if connected:
                         async with self._open(question, data, report, has_tools=True) as opened:
                             language = opened[0].language
-                            if reply := await self._answer_with_tools(question, *opened, connected):
+                            if reply := await self._answer_with_tools(
+                                question, *opened, connected, for_model
+                            ):
                                 return finish(reply)
                     async with self._open(question, data, report) as (reader, finder):
                         language = reader.language
@@ -211,7 +219,12 @@ class AskService:
                 yield reader, finder
 
     async def _answer_with_tools(
-        self, question: Question, reader: QuestionReader, finder: EventFinder, model: ConnectedModel
+        self,
+        question: Question,
+        reader: QuestionReader,
+        finder: EventFinder,
+        model: ConnectedModel,
+        for_model: ModelAudience,
     ) -> Reply | None:
         """None if the model's server refuses tools; it may still reword the question."""
         reading = await _read(reader)
@@ -224,8 +237,10 @@ class AskService:
             if not (own.refused or (plan and plan.unusual)):
                 return own
         toolbox = Toolbox(finder, max(self._model_s, model.limit_s / _PICTURE_SHARE))
-        conversation = Conversation(model, toolbox, question)
-        if checked := await conversation.run():
+        async with for_model() as has_masks:
+            conversation = Conversation(model, toolbox, question, has_masks=has_masks)
+            checked = await conversation.run()
+        if checked:
             return make_reply(toolbox, checked, model.chat.name())
         error = conversation.error
         if isinstance(error, LlmError) and error.refuses_tools:

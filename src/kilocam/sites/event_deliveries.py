@@ -92,7 +92,13 @@ class SiteEventSource(EventChangeSource):
         self, events: EventQueries, tenant: str, plates: LoadPlates, people: LoadPeople
     ) -> None:
         super().__init__(
-            events, tenant, plates=plates, people=people, is_complete=True, with_imported=True
+            events,
+            tenant,
+            plates=plates,
+            people=people,
+            is_complete=True,
+            with_imported=True,
+            unmasked=True,  # the central server has operators too, and applies the masks itself
         )
 
     @override

@@ -455,7 +455,7 @@ async def test_texts_in_masked_areas_are_hidden_from_viewers(
             assert {each["kind"] for each in found["items"]} <= {"text", "event"}
             assert bool([each for each in found["items"] if each["text"]]) == all_told
             one = await client.get(f"/v1/events/{sign.event_id}")
-            assert one.status_code == (200 if all_told else 403)
+            assert one.status_code == (200 if all_told else 404)
             assert similar["person"]["description"] == (said if headers is operator else "")
 
 

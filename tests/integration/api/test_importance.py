@@ -8,7 +8,7 @@ from testlib.many_events import EventSeed, seed_events
 from testlib.sample_windows import T0, S
 from tests.fakes.known_people import switch_on
 from tests.fakes.whole_api import YARD, ok, refused_field
-from tests.integration.alerts.notifications.test_alerts_in_words import LEFT, LEFT_HALF, alerts, see
+from tests.integration.alerts.notifications.test_alerts_in_words import LEFT, alerts, see
 from tests.integration.alerts.notifications.test_service import inbox, put_rule
 from tests.integration.api.test_region_questions import compact_client, text_of
 
@@ -132,7 +132,6 @@ async def test_rare_class_repeated_visits_and_fired_alert_count_by_day(api):
 async def test_alert_for_important_things_tells_no_hidden_face(api):
     ann, ben = await api.user("Ann", role="admin"), await api.user("Ben", role="viewer")
     await switch_on(ann, "gate")
-    ok(await ann.put("/v1/cameras/gate/rules/left", json={"kind": "mask", "polygon": LEFT_HALF}))
     question = {"question": "only tell me about important things"}
     condition = ok(await ann.post("/v1/ask", json=question))["condition"]
     assert condition["important"]

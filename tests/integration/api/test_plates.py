@@ -268,6 +268,11 @@ async def test_hidden_plate_is_not_shown_found_counted_or_notified(api, rule):
     assert await listed(ben, text="1230") == []
     assert not (await ask(ben, f"was M AB 1230 here on {DAY}?")).startswith("Yes")
 
-    source = EventChangeSource(api.stores.events, "default", plates=api.stores.cameras.plates.load)
-    sent = [each.body["plate"] for each in (await source.read(BEGINNING, 10)).items]
-    assert sent == (await listed(admin))[::-1] == (["M AB 1230", "HH ZZ 999"] if rule else ["", ""])
+    async def sent(**more):
+        load = api.stores.cameras.plates.load
+        source = EventChangeSource(api.stores.events, "default", plates=load, **more)
+        return [each.body["plate"] for each in (await source.read(BEGINNING, 10)).items]
+
+    assert await sent() == ["", ""]
+    stored = ["M AB 1230", "HH ZZ 999"] if rule else ["", ""]
+    assert await sent(unmasked=True) == (await listed(admin))[::-1] == stored

@@ -80,7 +80,7 @@ async def test_second_look_at_an_earlier_picture_does_not_hide_the_way_out(api):
 async def test_story_has_a_plate_only_for_those_who_may_see_it(api):
     admin, viewer = api.admin(), await api.user("Ben", role="viewer")
     await walk_in(api, label="car", plate="M AB 1234")
-    mask = {"kind": "mask", "polygon": [[0, 0], [1, 0], [1, 1], [0, 1]]}
+    mask = {"kind": "mask", "polygon": [[0, 0], [0.05, 0], [0.05, 1], [0, 1]]}
     ok(await admin.put("/v1/cameras/gate/rules/street", json=mask))
     assert "1234" in text_of(await story_of(admin))
     assert "1234" not in text_of(await story_of(viewer))

@@ -8,9 +8,8 @@ message, it does not. If the tenant has regions, an API process does all this in
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import replace
 from datetime import date, datetime, timedelta, tzinfo
 
 from kilocam.alerts.notifications.smtp import MailUnconfirmed, SmtpMailer
@@ -21,6 +20,7 @@ from kilocam.core.settings import MailSettings
 from kilocam.events import DayNotStored
 from kilocam.events.reports.digest.daily_digest import Digest, DigestService
 from kilocam.events.reports.digest.digest_email import write_digest_email
+from kilocam.events.visibility.audience import for_outside
 from kilocam.fleet import FleetError
 from kilocam.fleet.linked_sites import LinkedSite
 
@@ -45,7 +45,6 @@ class DigestMailer:
         load_cameras: Callable[[str], Awaitable[Sequence[NamedCamera]]] | None = None,
         load_sites: Callable[[str], Awaitable[Sequence[LinkedSite]]] | None = None,
         load_regional: Callable[[tzinfo, date], Awaitable[Digest]] | None = None,
-        load_masks: Callable[[str], Awaitable[Collection[str]]] | None = None,
         public_url: str = "",
         mailer: SmtpMailer | None = None,
         clock: Clock | None = None,
@@ -56,7 +55,7 @@ class DigestMailer:
         `load_cameras` the digest has the ids of cameras in place of their names. A mailer with
         `load_regional` sends only if `load_sites` returns a region, any other only if it does not.
         """
-        self._load_sites, self._load_masks = load_sites, load_masks
+        self._load_sites = load_sites
         self._load_regional = load_regional
         self._postponed: date | None = None
         self._settings = settings
@@ -125,7 +124,7 @@ class DigestMailer:
             if digest.silent_regions and self._postponed != day:
                 self._postponed = day  # after a start, regions need a moment to connect
                 return False
-            await self._deliver(tenant, await self._hide_descriptions(tenant, digest), zone)
+            await self._deliver(tenant, digest, zone)
         except DayNotStored as error:
             _log.info("no digest is sent: %s", error)
         finally:
@@ -133,18 +132,12 @@ class DigestMailer:
         return True
 
     async def _build(self, tenant: str, day: date, zone: tzinfo) -> Digest:
-        if self._load_regional:
-            return await self._load_regional(zone, day)
-        return await self._digests.in_zone(zone).build(tenant, day, await self._recorded(tenant))
-
-    async def _hide_descriptions(self, tenant: str, digest: Digest) -> Digest:
-        """Those of cameras with masks, as for viewers."""
-        masked = await self._load_masks(tenant) if self._load_masks else ()
-        top = (
-            replace(e, event=replace(e.event, description="")) if e.event.camera in masked else e
-            for e in digest.top
-        )
-        return replace(digest, top=tuple(top))
+        """The digest without what masks hide."""
+        with for_outside(tenant):
+            if self._load_regional:
+                return await self._load_regional(zone, day)
+            service = self._digests.in_zone(zone)
+            return await service.build(tenant, day, await self._recorded(tenant))
 
     async def _deliver(self, tenant: str, digest: Digest, zone: tzinfo) -> None:
         day = digest.day

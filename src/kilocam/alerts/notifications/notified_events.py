@@ -1,11 +1,13 @@
 """Reads the event, the picture and the path that a message shows."""
 
+from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from typing import Protocol
 
 from kilocam.core.background import share_calls
 from kilocam.events import Event, EventQueries
 from kilocam.events.reports.story.facts import NO_PATH, ObjectPath, PathStore
+from kilocam.events.visibility.audience import for_outside
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Principal
 from kilocam.fleet.access import Caller
@@ -26,7 +28,7 @@ class RegionEventSource(Protocol):
 
 
 class NotifiedEvents:
-    """All results are as the user may see them, and none is stored.
+    """All results are as the user may see them, and none is stored. Those for messages have masks.
 
     Attributes:
         event, picture, path: the messages that are sent at the same time share one reading.
@@ -48,9 +50,9 @@ class NotifiedEvents:
         self._playback = playback
         self._paths = paths
         self._sites = sites
-        self.event = share_calls(self._read_event)
-        self.picture = share_calls(self._read_picture)
-        self.path = share_calls(self._read_path)
+        self.event = share_calls(_for_message(self._read_event))
+        self.picture = share_calls(_for_message(self._read_picture))
+        self.path = share_calls(_for_message(self._read_path))
 
     async def own_event(self, caller: Caller, id_: str) -> Event:
         """An event of this server."""
@@ -85,3 +87,13 @@ class NotifiedEvents:
     async def _find_region(self, user: Principal, camera: str) -> LinkedSite | None:
         regions = [each for each in await self._sites.sites(user.tenant) if each.events == "stay"]
         return next((e for e in regions if camera in e.cameras and user.sees(camera)), None)
+
+
+def _for_message[Result, *Args](
+    read: Callable[[Principal, *Args], Awaitable[Result]],
+) -> Callable[[Principal, *Args], Awaitable[Result]]:
+    async def call(user: Principal, *args: *Args) -> Result:
+        with for_outside(user.tenant):
+            return await read(user, *args)
+
+    return call

@@ -30,6 +30,7 @@ from kilocam.core.background import align_pause, wait_for_event
 from kilocam.core.database.exclusive_work import ExclusiveLock
 from kilocam.core.languages import ENGLISH
 from kilocam.events import ChangeCursor, ChangeFeed, Event, EventQueries
+from kilocam.events.visibility.audience import for_outside
 from kilocam.fleet import DocumentStore, InvalidField, Principal
 from kilocam.fleet.access import Caller
 from kilocam.fleet.accounts import UserDirectory
@@ -149,13 +150,13 @@ class NotificationService:
                 tenant, ChangeCursor.parse(cursor.events), limit=_BATCH
             )
             await self.deliver(tenant, await self._match(tenant, rules, events))
-            alerts, last_alert = await self.searches.alerts(tenant, cursor.alerts, limit=_BATCH)
+            alerts, last_alert = await _read_alerts(self.searches, tenant, cursor.alerts)
             await self.apply(tenant, [*fault_occurrences(events), *map(alert_occurrence, alerts)])
             checked: Sequence[Alert] = ()
             last_checked = cursor.checked
             if any(each.condition.description for each in rules.all):
                 store = self.searches.of_rules
-                checked, last_checked = await store.alerts(tenant, cursor.checked, limit=_BATCH)
+                checked, last_checked = await _read_alerts(store, tenant, cursor.checked)
                 await self.deliver_checked(tenant, checked)
             moved = RuleCursor(
                 events=str(events[-1].changed) if events else cursor.events,
@@ -164,7 +165,10 @@ class NotificationService:
             )
             if moved != cursor:
                 await self.documents.put(tenant, moved)
-            if len(events) + len(alerts) + len(checked) < _BATCH:
+            if len(events) < _BATCH and (last_alert, last_checked) == (
+                cursor.alerts,
+                cursor.checked,
+            ):
                 return
 
     async def _match(
@@ -239,10 +243,11 @@ class NotificationService:
     async def select_visible(
         self, user: Principal, matches: Sequence[RuleMatch]
     ) -> list[RuleMatch]:
-        """The matches that a user may know of."""
+        """The matches that a user may get messages of. Masks apply to these for every role."""
         # Two rules may have found one event: one by its plate, which is hidden, and one by class.
         events = {_view_key(each.event): each.event for _, each in matches if each.event}
-        visible = await self.cameras.redact_events(Caller.of(user), [*events.values()])
+        with for_outside(user.tenant):
+            visible = await self.cameras.redact_events(Caller.of(user), [*events.values()])
         shown = {_view_key(each): each for each in visible}
         return [
             (rule, each)
@@ -257,6 +262,13 @@ class NotificationService:
                 or await self.cameras.shows_picture(Caller.of(user), each.camera, each.checked_box)
             )
         ]
+
+
+async def _read_alerts(
+    searches: SavedSearchStore, tenant: str, after: int
+) -> tuple[Sequence[Alert], int]:
+    with for_outside(tenant):
+        return await searches.alerts(tenant, after, limit=_BATCH)
 
 
 def _view_key(event: Event) -> tuple[str, str]:

@@ -60,6 +60,7 @@ class SetOutput(OneOutput):
     sasl_mechanism: Annotated[SaslMechanism, Field(description="For `kafka`. Empty: `PLAIN`.")] = ""
     classes: _Classes = Field(default_factory=list)
     alerts: Annotated[bool, Field(description="Send only alerts; for `webhook`.")] = False
+    unmasked: Annotated[bool, Field(description="Also send what masks and blurs hide.")] = False
     pictures: Annotated[bool, Field(description="Publish pictures; for `mqtt`.")] = False
     live: Annotated[bool, Field(description="Publish live pictures; for `mqtt`.")] = False
     switches: Annotated[bool, Field(description="Accept commands; for `mqtt`.")] = False
@@ -110,6 +111,7 @@ class OutputOut(ApiModel):
     sasl_mechanism: SaslMechanism = ""
     classes: _Classes = Field(default_factory=list)
     alerts: bool = False
+    unmasked: bool = False
     pictures: bool = False
     live: bool = False
     switches: bool = False

@@ -21,9 +21,13 @@ async def resend_dead_letters(
     store: OperationStore,
     open_output: Callable[[str, str], Awaitable[Output]],
     plates: LoadPlates,
+    apply_masks: Callable[[str, str, OutgoingEvent], Awaitable[OutgoingEvent | None]],
     run: OperationRun,
 ) -> NextStep | Finished:
-    """One step. `open_output` takes a tenant and the name of a cursor."""
+    """One step. `open_output` and `apply_masks` take a tenant and the name of a cursor.
+
+    A letter that a mask hides by now is deleted without being sent.
+    """
     if not run.checkpoint and any(
         each.is_open and each.title == run.record.title and each.created_us < run.record.created_us
         for each in await store.newest(run.tenant, kind=RESEND_KIND)
@@ -42,8 +46,10 @@ async def resend_dead_letters(
     has_plates = await plates(run.tenant) is not None
     async with await open_output(*key) as output:
         for letter in letters:
+            message = await apply_masks(*key, _message(letter, has_plates=has_plates))
             try:
-                await output.deliver([_message(letter, has_plates=has_plates)], BEGINNING)
+                if message:
+                    await output.deliver([message], BEGINNING)
                 result = "delivered"
             except OutputRefused:
                 result = "refused"

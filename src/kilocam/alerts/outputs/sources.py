@@ -7,7 +7,14 @@ from kilocam.alerts.outputs.interfaces import BEGINNING, OutgoingBatch, Outgoing
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.core import format_time
 from kilocam.core.types.object_classes import SEEN_LABELS, UNKNOWN
-from kilocam.events import ChangeCursor, Event, EventQueries, WithdrawnEvent, stored_labels
+from kilocam.events import (
+    ChangeCursor,
+    Event,
+    EventQueries,
+    EventsNotFound,
+    WithdrawnEvent,
+    stored_labels,
+)
 from kilocam.events.imported_ranges import ImportedRange
 from kilocam.events.plates.disclosure import (
     LoadPeople,
@@ -19,6 +26,8 @@ from kilocam.events.plates.disclosure import (
 )
 from kilocam.events.public_event import event_out
 from kilocam.events.types import is_unknown_thing
+from kilocam.events.visibility.audience import for_output, load_masks, show_to_audience
+from kilocam.events.visibility.masked_events import mask_event
 from kilocam.fleet.names.known_names import NO_PEOPLE, KnownPeople
 
 _PAGE = 500
@@ -39,7 +48,8 @@ class EventChangeSource:
     """Events of one tenant in the order of their changes.
 
     Without `classes` these are all events but unknown things, unless `is_complete`. Events of
-    imported footage would trigger automations, so they need `with_imported`.
+    imported footage would trigger automations, so they need `with_imported`. What masks hide needs
+    `unmasked`.
     """
 
     def __init__(
@@ -52,7 +62,9 @@ class EventChangeSource:
         people: LoadPeople = _without_people,
         is_complete: bool = False,
         with_imported: bool = False,
+        unmasked: bool = False,
     ) -> None:
+        self._unmasked = unmasked
         self._events = events
         self._is_complete = is_complete
         self._with_imported = with_imported
@@ -77,7 +89,7 @@ class EventChangeSource:
         while left and more:
             asked = min(left, _PAGE)
             found = await self._events.changes_and_withdrawals(self._tenant, cursor, limit=asked)
-            wanted = await self._wanted(found, withdrawn)
+            wanted = await self._wanted(await self._apply_masks(found), withdrawn)
             imported = await self._events.imported.of_events(self._tenant, wanted)
             wanted = [each for each in wanted if self._with_imported or each.id not in imported]
             events = [each for each in wanted if isinstance(each, Event)]
@@ -96,6 +108,17 @@ class EventChangeSource:
             end: (*withdrawn,)[-_MAX_WITHDRAWN:],
         }
         return OutgoingBatch(items=tuple(items), after=end, more=more)
+
+    async def _apply_masks(
+        self, found: Sequence[Event | WithdrawnEvent]
+    ) -> Sequence[Event | WithdrawnEvent]:
+        """Changes are read without masks, so that the cursor passes the hidden ones."""
+        events = [each for each in found if isinstance(each, Event)]
+        with for_output(self._tenant, unmasked=self._unmasked):
+            shown = await show_to_audience(self._events.database, self._tenant, events)
+        withdrawn = [each for each in found if isinstance(each, WithdrawnEvent)]
+        changes: list[Event | WithdrawnEvent] = [*shown, *withdrawn]
+        return sorted(changes, key=lambda each: each.changed)
 
     async def _wanted(
         self, found: Sequence[Event | WithdrawnEvent], withdrawn: dict[str, None]
@@ -138,7 +161,9 @@ class AlertSource:
         *,
         plates: LoadPlates = _without_plates,
         people: LoadPeople = _without_people,
+        unmasked: bool = False,
     ) -> None:
+        self._unmasked = unmasked
         self._searches = searches
         self._plates = plates
         self._people = people
@@ -151,9 +176,10 @@ class AlertSource:
 
     async def read(self, after: str, limit: int) -> OutgoingBatch:
         """Read at most `limit` alerts after a number; those of unwanted classes are left out."""
-        found, last = await self._searches.alerts(
-            self._tenant, int(after or 0), limit=min(limit, _PAGE)
-        )
+        with for_output(self._tenant, unmasked=self._unmasked):
+            found, last = await self._searches.alerts(
+                self._tenant, int(after or 0), limit=min(limit, _PAGE)
+            )
         items = []
         events = [each.event for each in found]
         known = await load_for_events(self._plates, self._tenant, events)
@@ -174,6 +200,24 @@ class AlertSource:
         return OutgoingBatch(
             items=tuple(items), after=after if unmoved else str(last), more=not unmoved
         )
+
+
+async def mask_message(events: EventQueries, message: OutgoingEvent) -> OutgoingEvent | None:
+    """A message of an earlier time without what masks hide from the present audience, or None."""
+    hidden = (await load_masks(events.database)).get(message.camera)
+    if not hidden or message.body.get("withdrawn"):
+        return message
+    try:
+        event = mask_event(await events.event(message.tenant, message.id), hidden)
+    except EventsNotFound:
+        return None
+    if event is None:
+        return None
+    plate = event.plate if message.body.get("plate") else ""
+    shown = event_out(replace(event, plate=plate, face="", person_id="")).model_dump(by_alias=True)
+    if plate:
+        del shown["known_plates"]
+    return replace(message, body={**message.body, **shown})
 
 
 def _outgoing(

@@ -14,6 +14,7 @@ from kilocam.alerts.matcher import Matcher
 from kilocam.alerts.outputs import (
     ChangeSource,
     Delivery,
+    OutgoingEvent,
     Output,
     OutputCursorStore,
     OutputStateWriter,
@@ -23,7 +24,7 @@ from kilocam.alerts.outputs import (
     cursor_name,
 )
 from kilocam.alerts.outputs.resend import REFUSING_KINDS, RESEND_KIND, resend_dead_letters
-from kilocam.alerts.outputs.sources import AlertSource, EventChangeSource
+from kilocam.alerts.outputs.sources import AlertSource, EventChangeSource, mask_message
 from kilocam.alerts.outputs.stored_outputs import (
     AnnouncedOutput,
     StoredOutput,
@@ -40,6 +41,7 @@ from kilocam.core.operations import OperationFailed, OperationKind, OperationSto
 from kilocam.core.settings import Settings, StreamSettings
 from kilocam.core.tasks import supervise
 from kilocam.events import EventQueries
+from kilocam.events.visibility.audience import for_output
 from kilocam.fleet import AddressCipher, AuditLog, Fleet, Keyring
 from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.plates.lists import PlateDirectory
@@ -86,7 +88,9 @@ class OutputRunner:
         self._people = people.load_for_outputs
         store = OperationStore(database)
         self._worker = OperationWorker(store, f"{machine.name}/streams")
-        resend = partial(resend_dead_letters, store, self._second_output, self._plates)
+        resend = partial(
+            resend_dead_letters, store, self._second_output, self._plates, self._mask_letter
+        )
         self._worker.add(OperationKind(RESEND_KIND, resend))
 
     async def run(self, control: ControlDatabase, follow_s: float = _FOLLOW_S) -> None:
@@ -203,15 +207,28 @@ class OutputRunner:
 
     async def _second_output(self, tenant: str, cursor: str) -> Output:
         """A further connection to the receiver of an output, with its present settings."""
+        stream, stored = await self._find_output(tenant, cursor)
+        if stream.kind not in REFUSING_KINDS:
+            raise OperationFailed(f"output {stream.name!r} has another kind now: change it back")
+        return self._output(stream, stored, is_second=True)
+
+    async def _mask_letter(
+        self, tenant: str, cursor: str, letter: OutgoingEvent
+    ) -> OutgoingEvent | None:
+        stream, _ = await self._find_output(tenant, cursor)
+        with for_output(tenant, unmasked=stream.unmasked):
+            return await mask_message(self._events, letter)
+
+    async def _find_output(
+        self, tenant: str, cursor: str
+    ) -> tuple[StreamSettings, StoredOutput | None]:
         outputs = await self._fleet.documents.list(tenant, StoredOutput)
         stored = next((each for each in outputs if each.cursor_name == cursor), None)
         in_file = {(e.tenant, cursor_name(e)): e for e in self._machine.settings.stream}
         stream = self._settings(tenant, stored) if stored else in_file.get((tenant, cursor))
         if stream is None:  # the next attempt may run on a machine that has it
             raise OutputUnavailable("the output is not in the settings: add its [[stream]] again")
-        if stream.kind not in REFUSING_KINDS:
-            raise OperationFailed(f"output {stream.name!r} has another kind now: change it back")
-        return self._output(stream, stored, is_second=True)
+        return stream, stored
 
     async def _send(self, stream: StreamSettings, stored: StoredOutput | None = None) -> None:
         tenant, clock = stream.tenant, self._clock
@@ -246,20 +263,27 @@ class OutputRunner:
             self.outputs.remove(output)
 
     def _source(self, stream: StreamSettings) -> ChangeSource:
+        people = partial(self._people, unmasked=stream.unmasked)
         if stream.alerts:
             zone = self._machine.settings.site.zone
             matcher = Matcher(self._database, zone, self._plates)
             searches = SavedSearchStore(self._database, self._events, matcher=matcher)
             return AlertSource(
-                searches, stream.tenant, stream.classes, plates=self._plates, people=self._people
+                searches,
+                stream.tenant,
+                stream.classes,
+                plates=self._plates,
+                people=people,
+                unmasked=stream.unmasked,
             )
         return EventChangeSource(
             self._events,
             stream.tenant,
             stream.classes,
             plates=self._plates,
-            people=self._people,
+            people=people,
             with_imported=stream.kind == "parquet",
+            unmasked=stream.unmasked,
         )
 
     async def _open_address(self, tenant: str, host: str) -> str:

@@ -3,7 +3,7 @@
 import asyncio
 from collections import defaultdict
 from collections.abc import Callable, Sequence
-from functools import cached_property
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Literal
 from urllib.parse import urlsplit
 
@@ -37,6 +37,7 @@ from kilocam.events.kinds.event_attributes import DELIVERED, TAKEN
 from kilocam.events.kinds.state_boxes import STALE_US
 from kilocam.events.rules.stays import ZoneVisits, load_zone_visits
 from kilocam.events.state_boxes.store import StateBoxStore
+from kilocam.events.visibility.audience import for_output
 from kilocam.fleet import AuditEntry, AuditLog, Fleet
 from kilocam.fleet.linked_sites import SiteDirectory
 from kilocam.fleet.people.directory import PeopleDirectory
@@ -67,6 +68,8 @@ class TenantHome:
         self._audit_log = audit_log
         self._stream = stream
         self._tenant = stream.tenant
+        self._audience = partial(for_output, stream.tenant, unmasked=stream.unmasked)
+        self._has_masked_pictures = stream.pictures and not stream.unmasked
         self._fleet = fleet
         self._events = EventQueries(database)
         self._sites = SiteDirectory(database)
@@ -95,14 +98,15 @@ class TenantHome:
         parcels = {camera: await self._last_parcel(camera) for camera in with_parcels}
         faults = group_values((e.camera, e.label) for e in await self._faults.lasting(tenant))
         muted = await load_muted_cameras(documents, tenant)
-        masks = await rules.masks_by_camera(tenant) if self._stream.pictures else {}
+        masks = await rules.masks_by_camera(tenant) if self._has_masked_pictures else {}
         sites = await self._sites.sites(tenant)
         in_regions = {camera for site in sites if site.events == "stay" for camera in site.cameras}
         at_sites = {camera for site in sites for camera in site.cameras}
         silent = await self._fleet.cameras_without_address(tenant)
         named = [each for each in await self._fleet.camera_names(tenant) if each.id not in silent]
         audio = await self._events.unanalysed_audio(tenant, [each.id for each in named])
-        boxes, people = await self._load_boxes(), await self._people.load_for_outputs(tenant)
+        boxes = await self._load_boxes()
+        people = await self._people.load_for_outputs(tenant, unmasked=self._stream.unmasked)
         senders = {site.name: site.cameras for site in sites if site.events == "send"}
         for report in await documents.list(tenant, ReportedStates, [*senders]) if senders else ():
             at_sites -= senders[report.id]
@@ -143,9 +147,10 @@ class TenantHome:
     async def _last_parcel(self, camera: str) -> str:
         states = AttributeFilter(states=(DELIVERED, TAKEN))
         wanted = EventFilter(cameras=(camera,), labels=(PACKAGE,), attributes=states)
-        page = await self._events.events(
-            self._tenant, wanted, limit=1, access_filter=self._only_live
-        )
+        with self._audience():
+            page = await self._events.events(
+                self._tenant, wanted, limit=1, access_filter=self._only_live
+            )
         return next((each.state for each in page.items), "")
 
     async def _only_live(self, events: Sequence[Event]) -> Sequence[Event]:
@@ -168,12 +173,13 @@ class TenantHome:
                 [e for e in events if wanted.labels or not e.is_unknown_thing]
             )
 
-        page = await self._events.events(self._tenant, wanted, limit=1, access_filter=shown)
+        with self._audience():
+            page = await self._events.events(self._tenant, wanted, limit=1, access_filter=shown)
         return next((EventMoments(each.start_us, each.best_us) for each in page.items), None)
 
     async def picture(self, camera: str, at_us: int | None) -> bytes:
-        """The picture as a viewer sees it."""
-        masks = await self._fleet.rules.masks(self._tenant, camera)
+        """The picture as a viewer sees it, unless the output is `unmasked`."""
+        masks = () if self._stream.unmasked else await self._fleet.rules.masks(self._tenant, camera)
         return await asyncio.to_thread(self._jpeg, CameraKey(self._tenant, camera), at_us, masks)
 
     async def set_away(self, *, away: bool) -> None:

@@ -25,6 +25,7 @@ from kilocam.api.sse import (
 )
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events import ChangeFeed
+from kilocam.events.visibility.audience import for_caller
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Role
 from kilocam.fleet.access import Caller, Problem, Reach
@@ -98,7 +99,8 @@ class AlertStreamRoute(RouteSet):
             changed = await self._feed.latest_cursor(caller.tenant)
             unread: list[AlertReference] = []
             while not self._feed.stopped:
-                found, missing, last = await self._reader.read(caller, after, _BATCH)
+                with for_caller(caller):
+                    found, missing, last = await self._reader.read(caller, after, _BATCH)
                 is_idle, after, unread = last == after, last, [*unread, *missing][-_MAX_UNREAD:]
                 if is_idle:  # only now may a silent region take time
                     caller.silent_regions.clear()

@@ -5,7 +5,7 @@ Only here is the caller's header believed, and only the paths of `check_path` ca
 
 import asyncio
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, nullcontext
 from pathlib import Path
 
 import uvicorn
@@ -18,6 +18,7 @@ from kilocam.api.authentication import FORWARDED_PRINCIPAL
 from kilocam.api.problems import problem_response
 from kilocam.core import CameraKey
 from kilocam.core.settings import EdgeSettings
+from kilocam.events.visibility.audience import for_outside
 from kilocam.fleet.access import Problem
 from kilocam.fleet.access.added_masks import adding_masks
 from kilocam.fleet.tenant_choices import switching_off
@@ -46,7 +47,8 @@ class _TunnelGate:
         scope["headers"] = [each for each in scope["headers"] if each[0] not in _DROPPED_HEADERS]
         tenant = self._settings.tenant
         masks = {CameraKey(tenant, id_): each for id_, each in caller.masks.items()}
-        with adding_masks(masks), switching_off(caller.switched_off):
+        audience = for_outside(tenant) if caller.is_for_outside else nullcontext()
+        with adding_masks(masks), switching_off(caller.switched_off), audience:
             await self._app(scope, receive, send)
 
 

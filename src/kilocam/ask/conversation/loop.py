@@ -36,7 +36,15 @@ class Conversation:
         error: why the model gave no answer, if it has failed or was too slow.
     """
 
-    def __init__(self, model: ConnectedModel, toolbox: Toolbox, question: Question) -> None:
+    def __init__(
+        self,
+        model: ConnectedModel,
+        toolbox: Toolbox,
+        question: Question,
+        *,
+        has_masks: bool = False,
+    ) -> None:
+        self._has_masks = has_masks
         self._model, self._toolbox, self._question = model, toolbox, question
         self._finder = toolbox.finder
         self._aliases = self._finder.aliases
@@ -67,7 +75,8 @@ class Conversation:
         lines = [toolbox.describe_time()]
         for turn in question.history:
             lines.append(f"Earlier question: {turn.question or 'the same with other filters'}")
-            if self._aliases is None:  # an answer may have any plate
+            # An answer may have any plate, and one of the grammar all that an operator sees.
+            if self._aliases is None and (turn.used_tools or not self._has_masks):
                 lines.append(f"Its answer: {json.dumps(turn.answer, ensure_ascii=False)}")
         ids = next((each.event_ids for each in question.history[::-1] if each.event_ids), ())
         if question.previous and not question.history:

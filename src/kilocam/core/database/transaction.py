@@ -24,6 +24,7 @@ from kilocam.core.database.errors import (
     TenantUnavailable,
     UnknownTenant,
 )
+from kilocam.core.database.table_views import current_views
 
 Row = Mapping[str, Any]
 """A row by column name. `Any`: the type depends on the query."""
@@ -83,18 +84,21 @@ class Transaction:
 
     async def fetch(self, sql: str, *args: object) -> list[Row]:
         """All rows of a statement."""
+        sql, args = await self._apply_views(sql, args)
         with map_driver_errors(self._where):
             rows = await self._connection.fetch(sql, *args, timeout=self._timeout_s)
         return [dict(row) for row in rows]
 
     async def fetchrow(self, sql: str, *args: object) -> Row | None:
         """The first row of a statement, or None."""
+        sql, args = await self._apply_views(sql, args)
         with map_driver_errors(self._where):
             row = await self._connection.fetchrow(sql, *args, timeout=self._timeout_s)
         return None if row is None else dict(row)
 
     async def fetchval(self, sql: str, *args: object) -> Any:
         """The first column of the first row, or None. `Any`: as in `Row`."""
+        sql, args = await self._apply_views(sql, args)
         with map_driver_errors(self._where):
             return await self._connection.fetchval(sql, *args, timeout=self._timeout_s)
 
@@ -115,6 +119,12 @@ class Transaction:
         with map_driver_errors(self._where):
             found = await self._connection.fetchmany(sql, rows, timeout=self._timeout_s)
         return [dict(row) for row in found]
+
+    async def _apply_views(
+        self, sql: str, args: tuple[object, ...]
+    ) -> tuple[str, tuple[object, ...]]:
+        views = current_views()
+        return await views.rewrite(self, sql, args) if views else (sql, args)
 
 
 def connection_error(where: str, error: BaseException) -> DatabaseUnavailable:

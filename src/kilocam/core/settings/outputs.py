@@ -39,13 +39,15 @@ class StreamSettings(Section):
     """Classes or groups of objects whose events are sent. Default: all but `unknown`."""
     alerts: bool = False
     """Send only alerts of saved searches. Only for `webhook`."""
+    unmasked: bool = False
+    """Also send what masks and blurs hide: in events, alerts and pictures."""
     proxy: ProxyUrl = ""
     """HTTP proxy for the receiver: `http://host:3128` or `http://user:password@host:3128`. Only for
     `webhook`. Default: none, whatever `HTTPS_PROXY` says."""
     pictures: bool = False
-    """Publish the picture of each camera's last event, with its masks. Only for `mqtt`."""
+    """Publish the picture of each camera's last event. Only for `mqtt`."""
     live: bool = False
-    """Publish each camera's present picture every few seconds, with its masks. Only for `mqtt`."""
+    """Publish each camera's present picture every few seconds. Only for `mqtt`."""
     switches: bool = False
     """Let clients of the broker switch the mode and each camera's notifications. Only for
     `mqtt`."""

@@ -5,6 +5,8 @@ from dataclasses import replace
 
 from kilocam.core.types.camera_rules import Redactions, touches_mask
 from kilocam.core.types.plates import KnownPlates
+from kilocam.core.types.rotation import masks_at
+from kilocam.core.types.turned_away import masks_during
 from kilocam.events.kinds.event_attributes import parse_boxes
 from kilocam.events.types import Event
 from kilocam.fleet.names.known_names import NO_PEOPLE, KnownPeople
@@ -16,6 +18,7 @@ LoadPeople = Callable[[str], Awaitable[KnownPeople]]
 
 def is_masked(event: Event, masks: Redactions) -> bool:
     """Whether a mask touches the best picture of an event, or a place where it was read."""
+    masks = masks_at(masks_during(masks, event.start_us, event.end_us), event.start_us)
     return any(touches_mask(box, masks) for box in (event.box, *parse_boxes(event.read_boxes)))
 
 

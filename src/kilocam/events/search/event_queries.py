@@ -93,7 +93,7 @@ class EventQueries(EventSearch):
     ) -> None:
         """`zone_names` loads the names of the zones of some cameras, which searches can name."""
         self._zone_names = zone_names
-        self._database = database
+        self.database = database
         self._clock = clock or SystemClock()
         self._zone = zone
         self._trigrams: bool | None = None
@@ -139,7 +139,7 @@ class EventQueries(EventSearch):
             most,
             earliest_event_start(wanted),
         )
-        async with custom_plan_transaction(self._database, tenant, replica=True) as transaction:
+        async with custom_plan_transaction(self.database, tenant, replica=True) as transaction:
             if wanted.plates is not None or wanted.attributes.person_ids:
                 return (await fetch_named_events(transaction, wanted, parameters))[:most]
             attributes = wanted.attributes.by_attribute() or None
@@ -153,7 +153,7 @@ class EventQueries(EventSearch):
             EventsNotFound: there is no event with this id, or it was deleted.
         """
         rows = await fetch_event_rows(
-            self._database, _SQL["event"], tenant, *_id_and_earliest_row(id_)
+            self.database, _SQL["event"], tenant, *_id_and_earliest_row(id_)
         )
         if not rows:
             raise EventsNotFound(
@@ -164,7 +164,7 @@ class EventQueries(EventSearch):
     async def object_positions(self, tenant: str, id_: str) -> tuple[TimedBox, ...]:
         """Return the positions of the event's object, in order of time."""
         rows = await fetch_event_rows(
-            self._database, _SQL["sights"], tenant, *_id_and_earliest_row(id_)
+            self.database, _SQL["sights"], tenant, *_id_and_earliest_row(id_)
         )
         return tuple(
             TimedBox(at_us=at, score=score, box=tuple(box))
@@ -173,7 +173,7 @@ class EventQueries(EventSearch):
 
     async def events_by_id(self, tenant: str, starts: Mapping[str, int]) -> list[Event]:
         """Return those that exist, in the order of `starts`, which has each one's `start_us`."""
-        async with event_transaction(self._database, tenant) as transaction:
+        async with event_transaction(self.database, tenant) as transaction:
             between = {id_: (start_us, start_us) for id_, start_us in starts.items()}
             found = {each.id: each for each in await fetch_events(transaction, tenant, between)}
         return [found[id_] for id_ in starts if id_ in found]
@@ -183,7 +183,7 @@ class EventQueries(EventSearch):
         self, tenant: str, text: str, context: QueryContext, only: Sequence[str], plan: PlanStep
     ) -> tuple[SearchQuery, Sequence[SearchMatch]]:
         """One transaction does both, which is faster."""
-        async with event_transaction(self._database, tenant, replica=True) as transaction:
+        async with event_transaction(self.database, tenant, replica=True) as transaction:
             query = await self._parse_query(transaction, tenant, text, context, only)
             step = plan(query)
             return query, await _find_best(transaction, tenant, step) if step else ()
@@ -194,7 +194,7 @@ class EventQueries(EventSearch):
         if step.kind == "newest":
             events = await self._events(tenant, step.wanted, (None, None), step.most)
             return [SearchMatch(event=each, score=0, matched=frozenset()) for each in events]
-        async with event_transaction(self._database, tenant, replica=True) as transaction:
+        async with event_transaction(self.database, tenant, replica=True) as transaction:
             if step.kind == "best":
                 return await _find_best(transaction, tenant, step)
             if not await self._has_trigrams(transaction):
@@ -206,7 +206,7 @@ class EventQueries(EventSearch):
         self, tenant: str, step: SearchStep, cameras_without_text: Sequence[str]
     ) -> CandidateStarts:
         """Return when the events began that a step ranks."""
-        async with event_transaction(self._database, tenant, replica=True) as transaction:
+        async with event_transaction(self.database, tenant, replica=True) as transaction:
             return await find_candidate_starts(
                 transaction, tenant, step.query, step.wanted, cameras_without_text
             )
@@ -223,7 +223,7 @@ class EventQueries(EventSearch):
         """Return a page in order of time; events that began before the searched time come last."""
 
         async def read(after: PageStart, most: int) -> list[Event]:
-            async with event_transaction(self._database, tenant, replica=True) as transaction:
+            async with event_transaction(self.database, tenant, replica=True) as transaction:
                 return await _fetch_in_time_order(transaction, tenant, scope, after, most)
 
         return await _page(
@@ -238,7 +238,7 @@ class EventQueries(EventSearch):
         Raises:
             InvalidEventRequest: the question has a time that cannot be read, or excludes something.
         """
-        async with event_transaction(self._database, tenant) as transaction:
+        async with event_transaction(self.database, tenant) as transaction:
             return await self._parse_query(transaction, tenant, text, context, only)
 
     @repeat_on_primary
@@ -250,7 +250,7 @@ class EventQueries(EventSearch):
         zone: tzinfo | None,
     ) -> Facets:
         """Count events as `facets` does."""
-        async with event_transaction(self._database, tenant, replica=True) as transaction:
+        async with event_transaction(self.database, tenant, replica=True) as transaction:
             return await count_facets(
                 transaction, tenant, scope, zone or self._zone, cameras_without_text
             )
@@ -259,12 +259,12 @@ class EventQueries(EventSearch):
         """Return the cameras that were ever offered for analysis, even if removed."""
         return [
             row["camera"]
-            for row in await fetch_event_rows(self._database, _SQL["cameras"], tenant, 0)
+            for row in await fetch_event_rows(self.database, _SQL["cameras"], tenant, 0)
         ]
 
     async def known_cameras(self, tenant: str, cameras: Collection[str]) -> frozenset[str]:
         """Return those of `cameras` that have events or analysis statistics, even if removed."""
-        rows = await fetch_event_rows(self._database, _SQL["seen"], tenant, list(cameras))
+        rows = await fetch_event_rows(self.database, _SQL["seen"], tenant, list(cameras))
         return frozenset(row["camera"] for row in rows)
 
     async def window_counts(
@@ -275,7 +275,7 @@ class EventQueries(EventSearch):
         The counts are for whole hours, from the hour of `since_us` on.
         """
         parameters = (tenant, since_us, list(cameras) or None)
-        async with event_transaction(self._database, tenant) as transaction:
+        async with event_transaction(self.database, tenant) as transaction:
             rows = await transaction.fetch(_SQL["counts"], *parameters)
             stage_rows = await transaction.fetch(_SQL["stages"], *parameters)
         by_camera = group_values((row["camera"], row) for row in rows if row["windows"])
@@ -294,7 +294,7 @@ class EventQueries(EventSearch):
     ) -> Mapping[str, Sequence[Span]]:
         """Return the times up to now whose sound is not analysed yet, by camera and in order."""
         parameters = (tenant, list(cameras), self._clock.wall_us())
-        rows = await fetch_event_rows(self._database, _SQL["unheard"], *parameters)
+        rows = await fetch_event_rows(self.database, _SQL["unheard"], *parameters)
         found: dict[str, list[Span]] = {camera: [] for camera in cameras}
         for row in rows:
             found[row["camera"]].append(Span(start_us=row["start_us"], end_us=row["end_us"]))
@@ -302,12 +302,12 @@ class EventQueries(EventSearch):
 
     async def latest_cursor(self, tenant: str) -> ChangeCursor:
         """Return the cursor after all committed changes."""
-        async with event_transaction(self._database, tenant) as transaction:
+        async with event_transaction(self.database, tenant) as transaction:
             return ChangeCursor.before(await transaction.fetchval(_SQL["now_at"]))
 
     async def cursor_at(self, tenant: str, at_us: int) -> ChangeCursor:
         """Return a cursor before the changes of all events that lasted until a time or later."""
-        async with event_transaction(self._database, tenant) as transaction:
+        async with event_transaction(self.database, tenant) as transaction:
             first = await transaction.fetchval(_CURSOR_SQL["cursor_at"], tenant, at_us)
         return ChangeCursor.before(first)
 
@@ -320,7 +320,7 @@ class EventQueries(EventSearch):
         left out: changes wait until older transactions have ended.
         """
         rows = await fetch_event_rows(
-            self._database,
+            self.database,
             _SQL["changes"],
             tenant,
             after.transaction,
@@ -334,7 +334,7 @@ class EventQueries(EventSearch):
     ) -> tuple[Event | WithdrawnEvent, ...]:
         """Return `changes` and deleted events in one order, for outputs that keep a copy."""
         position = (after.transaction, after.event)
-        async with event_transaction(self._database, tenant) as transaction:
+        async with event_transaction(self.database, tenant) as transaction:
             # Each statement sees more than the one before. Changes that the first one could not see
             # wait for the next call.
             bound = await transaction.fetchval(_SQL["now_at"])
@@ -356,7 +356,7 @@ class EventQueries(EventSearch):
             return {}
         ids, since_us = [each.id for each in events], min(each.start_us for each in events)
         rows = await fetch_event_rows(
-            self._database, _SQL["former_classes"], tenant, ids, since_us, [*labels]
+            self.database, _SQL["former_classes"], tenant, ids, since_us, [*labels]
         )
         return {row["id"]: row["label"] for row in rows}
 
@@ -368,7 +368,7 @@ class EventQueries(EventSearch):
             return access_filter
 
         async def filter_events(events: Sequence[Event]) -> Sequence[Event]:
-            async with event_transaction(self._database, tenant) as transaction:
+            async with event_transaction(self.database, tenant) as transaction:
                 ridden = await exclude_parked_bicycles(transaction, tenant, events)
             remaining = [event for event in events if event.id in ridden]
             return await access_filter(remaining) if access_filter else remaining

@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 
 from kilocam.core import RetryDelay
 from kilocam.core.background import cancel_tasks, wait_for_event
+from kilocam.core.database.table_views import reading_through
 from kilocam.events.errors import EventsNotFound
 from kilocam.events.search.event_queries import EventQueries
 from kilocam.events.types import ChangeCursor, Event
@@ -118,7 +119,8 @@ class ChangeFeed:
         self, tenant: str, channel: _Channel, after: ChangeCursor
     ) -> tuple[Event, ...]:
         if channel.since is None or after < channel.since:
-            return await self.queries.changes(tenant, after, limit=BATCH)
+            with reading_through(None):  # the listener's cursor must pass what it may not see
+                return await self.queries.changes(tenant, after, limit=BATCH)
         at = bisect_right(channel.changes, after, key=lambda event: event.changed)
         batch = channel.changes[at : at + BATCH]
         newest = {event.id: event for event in batch}  # as the database has only the last version
@@ -128,7 +130,9 @@ class ChangeFeed:
         channel = self._channels.setdefault(tenant, _Channel())
         channel.listeners += 1
         if channel.reader is None or channel.reader.done():
-            channel.reader = asyncio.create_task(self._read(tenant, channel), name=f"feed {tenant}")
+            with reading_through(None):  # it reads for all listeners, whoever is the first
+                reading = self._read(tenant, channel)
+                channel.reader = asyncio.create_task(reading, name=f"feed {tenant}")
         return channel
 
     async def _read(self, tenant: str, channel: _Channel) -> None:

@@ -9,12 +9,13 @@ from functools import cached_property, partial
 from typing import Any, ClassVar, Protocol
 
 from kilocam.core import CameraKey, check_id
+from kilocam.core.database import TenantDatabase
 from kilocam.core.names import NamedCamera
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import Box, overlaps
-from kilocam.core.types.object_classes import TEXT
-from kilocam.core.types.plates import KnownPlates
 from kilocam.core.types.reported_status import IMPORTED_REASON, IMPORTED_STATE, CameraStatusSource
+from kilocam.core.types.rotation import masks_at
+from kilocam.core.types.turned_away import drawn_masks
 from kilocam.events import (
     CYCLIST,
     TEXT_AND_AUDIO_CLASSES,
@@ -35,6 +36,7 @@ from kilocam.events.plates.disclosure import (
     is_masked,
     load_for_events,
 )
+from kilocam.events.visibility.audience import for_caller, load_masks, show_events
 from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.events.visibility.stream_choice import StreamChooser, StreamRequest
 from kilocam.fleet import CameraRuleStore, Fleet, FleetNotFound, FleetUnavailable
@@ -46,8 +48,8 @@ from kilocam.recording.playback import ViewOptions
 
 _DATABASE_S = 2.0
 """Live view and snapshots go on without an answer after this time."""
-_HIDE_DIGITS = {"plates", "vehicles"}
-"""If these are blurred, plates are hidden, and all texts with a digit: any of them may be one."""
+_MAX_LOOKUPS = 8
+"""The masks of more cameras are read with one query."""
 
 _EXTRA_CLASSES = TEXT_AND_AUDIO_CLASSES | {CYCLIST, STATE, *SIGNAL_LABELS, *FAULT_LABELS}
 """Classes for filters, in addition to those of the detectors."""
@@ -72,6 +74,7 @@ class CameraLookup:
         streams: chooses between main and sub stream; without it only main streams are shown.
         stored_classes: which of some classes stored events may have.
         imported: the times of footage from files.
+        database: has the events; without it, an object is hidden as soon as its best picture is.
     """
 
     def __init__(
@@ -85,7 +88,9 @@ class CameraLookup:
         streams: StreamChooser | None = None,
         stored_classes: Callable[[Caller, Sequence[str]], Awaitable[Collection[str]]] | None = None,
         imported: ImportedRanges | None = None,
+        database: TenantDatabase | None = None,
     ) -> None:
+        self._database = database
         self._imported = imported
         self._stored_classes = stored_classes
         self._streams = streams
@@ -125,8 +130,14 @@ class CameraLookup:
         )
 
     async def _hidden(self, caller: Caller, cameras: Collection[str]) -> dict[str, Redactions]:
-        lookups = [self._views.hidden(caller, CameraKey(caller.tenant, each)) for each in cameras]
-        return dict(zip(cameras, await asyncio.gather(*lookups), strict=True))
+        masked = [each for each in cameras if not caller.sees_behind_masks(each)]
+        if self._database and len(masked) > _MAX_LOOKUPS:
+            with for_caller(caller):
+                found = await load_masks(self._database)
+        else:
+            lookups = [self._views.masks(CameraKey(caller.tenant, each)) for each in masked]
+            found = dict(zip(masked, await asyncio.gather(*lookups), strict=True))
+        return {each: found.get(each, ()) for each in cameras}
 
     async def find_unknown(self, tenant: str, cameras: Collection[str]) -> tuple[str, ...]:
         """Those of `cameras` that do not exist and have neither footage nor events.
@@ -211,6 +222,10 @@ class CameraLookup:
         key = await self.key(caller.tenant, camera)
         return key, await self._views.view_for(caller, key)
 
+    async def masks(self, key: CameraKey) -> Redactions:
+        """All masks and blurs of a camera."""
+        return await self._views.masks(key)
+
     async def masks_name(self, caller: Caller, key: CameraKey) -> str:
         """The name of the masks in the caller's view of a known camera."""
         return (await self._views.view_for(caller, key)).masks
@@ -222,27 +237,21 @@ class CameraLookup:
         return await self._streams.choose(request)
 
     async def redact_events(self, caller: Caller, events: Sequence[Event]) -> tuple[Event, ...]:
-        """The events that the caller may see, without hidden texts, plates, faces and tags."""
+        """The events that the caller may see, without what masks hide, and with known names."""
         events = [event for event in events if caller.principal.sees(event.camera)]
-        with_text = {e.camera for e in events if e.text or e.description or e.plate or e.tags}
-        with_face = {each.camera for each in events if each.face}
-        if not (with_text or with_face):
-            return tuple(events)
-        hidden = await self._hidden(caller, with_text | with_face)
-        if with_face:
+        hidden = await self._hidden(caller, {each.camera for each in events})
+        if any(hidden.values()):
+            events = await show_events(self._database, caller.tenant, events, hidden)
+        if any(each.face for each in events):
             people = (await self._permitted_people(caller)).behind(hidden)
             events = [disclose_face(each, people) for each in events]
         known = await load_for_events(self.plates.load, caller.tenant, events)
-        redacted = (_redact_event(event, hidden.get(event.camera, ()), known) for event in events)
-        return tuple(event for event in redacted if event is not None)
+        return tuple(shown for each in events if (shown := disclose_plate(each, known)))
 
     async def redact_event(self, caller: Caller, event: Event) -> Event:
         """The same for one event; raises if the caller may not see it."""
-        if not caller.principal.sees(event.camera):
+        if not (visible := await self.redact_events(caller, [event])):
             raise Problem(404, "not-found", f"event {event.id!r} does not exist")
-        visible = await self.redact_events(caller, [event])
-        if not visible:
-            raise Problem(403, "forbidden", "this text is from an area that your role does not see")
         return visible[0]
 
     async def redact_results[Result: _EventResult](
@@ -266,12 +275,12 @@ class CameraLookup:
         """The same for matches of a description, which would tell what a mask or a blur hides."""
         found = await self.redact_results(caller, found)
         hidden = await self._hidden(caller, {each.event.camera for each in found})
-        return tuple(e for e in found if not hides_picture(hidden[e.event.camera], e.event.box))
+        return tuple(e for e in found if not may_show_hidden(e.event, hidden[e.event.camera]))
 
     async def shows_picture(self, caller: Caller, camera: str, box: Box) -> bool:
         """Whether the caller may learn what a model sees in and around a box."""
         hidden = await self._views.hidden(caller, CameraKey(caller.tenant, camera))
-        return not hides_picture(hidden, box)
+        return not hides_picture(drawn_masks(hidden), box)
 
     def partly_masked_cameras(self, caller: Caller) -> list[str]:
         """Cameras with masks that apply to the caller."""
@@ -302,21 +311,8 @@ def access_filter[Item: (Event, SearchMatch, SimilarEvent)](
     caller: Caller, redact: Callable[[Caller, Sequence[Item]], Awaitable[Sequence[Item]]]
 ) -> AccessFilter[Item]:
     """The filter for what the caller may see."""
-    for_caller = partial(redact, caller)
-    return EditingFilter(for_caller) if sees_unmasked(caller) else for_caller
-
-
-def _redact_event(event: Event, hidden: Redactions, known: KnownPlates | None) -> Event | None:
-    """The event for a caller who does not see what is `hidden`; None if it is a hidden text.
-
-    Captions are removed, because the caption model sees the whole picture.
-    """
-    if is_masked(event, hidden) or _shows_blurred_digits(event, hidden):
-        if event.label == TEXT:
-            return None
-        event, known = replace(event, tags=()), None
-    shown = replace(event, description="", described_by="") if hidden else event
-    return disclose_plate(shown, known)
+    redact_items = partial(redact, caller)
+    return EditingFilter(redact_items) if sees_unmasked(caller) else redact_items
 
 
 def _is_found_by_hidden_tag(result: object, shown: Event) -> bool:
@@ -326,18 +322,19 @@ def _is_found_by_hidden_tag(result: object, shown: Event) -> bool:
     return not result.matched.issubset(shown.colours)
 
 
+def may_show_hidden(event: Event, hidden: Redactions) -> bool:
+    """Whether what a model has seen of an event may include something hidden."""
+    return is_masked(event, hidden) or hides_picture(
+        masks_at(drawn_masks(hidden), event.best_us), event.box
+    )
+
+
 def hides_picture(hidden: Redactions, box: Box) -> bool:
     """Whether the square around an object may show something hidden, in a picture of any shape."""
     x, y, w, h = box
     margin = max(w, h)
     around = (x - margin, y - margin, w + 2 * margin, h + 2 * margin)
     return any(isinstance(each, str) or overlaps(each, around) for each in hidden)
-
-
-def _shows_blurred_digits(event: Event, hidden: Redactions) -> bool:
-    if not any(each in _HIDE_DIGITS for each in hidden):
-        return False
-    return bool(event.plate) or any(map(str.isdigit, "".join((event.text, *event.tags))))
 
 
 async def permitted_cameras(

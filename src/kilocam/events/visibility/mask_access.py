@@ -1,4 +1,4 @@
-"""Masks for callers: viewers do not see hidden areas, operators do."""
+"""Masks for callers: viewers and everybody outside do not see hidden areas, operators do."""
 
 import asyncio
 import json
@@ -6,13 +6,18 @@ import logging
 import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
+from typing import Any
+
+from pydantic import TypeAdapter
 
 from kilocam.core import CameraKey, KilocamError, redact_url_paths
 from kilocam.core.background import wait_for_event
 from kilocam.core.failures import task_failure
 from kilocam.core.files import write_atomic
 from kilocam.core.types.camera_rules import REDACT_ALL, Redactions
+from kilocam.core.types.turned_away import TurnedAway, drawn_masks, turned_away_times
 from kilocam.fleet import FleetNotFound
 from kilocam.fleet.access import Caller, Problem, sees_unmasked
 from kilocam.fleet.access.added_masks import added_masks
@@ -28,6 +33,7 @@ _FIRST_TIMEOUT_S = 5.0
 _RETRY_S = 5.0
 _READ_ALL_S = 60.0
 _MAX_CACHED = 20_000
+_TURNED_AWAY = "turned_away"
 _log = logging.getLogger(__name__)
 
 
@@ -106,7 +112,7 @@ class MaskAccess:
 
     async def view_for(self, caller: Caller, key: CameraKey) -> ViewOptions:
         """The caller's view of a camera."""
-        if caller.operates(key.camera):
+        if caller.sees_behind_masks(key.camera):
             return (
                 UNMASKED_VIEW
                 if await self.masks(key, first_s=_REFRESH_TIMEOUT_S)
@@ -116,7 +122,7 @@ class MaskAccess:
 
     async def hidden(self, caller: Caller, key: CameraKey) -> Redactions:
         """The masks that apply to a caller; none for operators."""
-        return () if caller.operates(key.camera) else await self.masks(key)
+        return () if caller.sees_behind_masks(key.camera) else await self.masks(key)
 
     def partly_masked_cameras(self, caller: Caller) -> list[str]:
         """Cameras with masks that apply to the caller, as far as they are known here."""
@@ -198,7 +204,7 @@ class MaskAccess:
             async with self._write_lock:
                 failure = task_failure("storing the copy of masks", "disks")
                 try:
-                    await asyncio.to_thread(write_atomic, self._file, json.dumps(self._stored))
+                    await asyncio.to_thread(write_atomic, self._file, _format(self._stored))
                     self._is_stored = True
                     failure.clear()
                 except OSError as error:
@@ -210,9 +216,25 @@ class MaskAccess:
 
 
 def _read(file: Path) -> dict[str, Redactions]:
-    return {
-        name: tuple(
-            each if isinstance(each, str) else tuple((x, y) for x, y in each) for each in hidden
-        )
-        for name, hidden in json.loads(file.read_text()).items()
-    }
+    return {name: _parse(hidden) for name, hidden in json.loads(file.read_text()).items()}
+
+
+def _parse(stored: list[Any]) -> Redactions:  # `Any`: JSON
+    turned = [each for each in stored if isinstance(each, dict) and _TURNED_AWAY in each]
+    drawn = _drawn_format().validate_python([each for each in stored if each not in turned])
+    return (*drawn, *(TurnedAway(each[_TURNED_AWAY]) for each in turned))
+
+
+def _format(masks: Mapping[str, Redactions]) -> str:
+    def to_json(hidden: Redactions) -> list[object]:
+        times = turned_away_times(hidden)
+        drawn = _drawn_format().dump_python(drawn_masks(hidden), mode="json")
+        return [*drawn, *([{_TURNED_AWAY: times}] if times else [])]
+
+    return json.dumps({name: to_json(hidden) for name, hidden in masks.items()})
+
+
+@cache
+def _drawn_format() -> TypeAdapter[Redactions]:
+    """It keeps the history of a `RotatedMask`."""
+    return TypeAdapter(Redactions)

@@ -1,13 +1,19 @@
-"""The picture check on behalf of a caller: models see only what the caller may see."""
+"""The picture check on behalf of a caller: models see only what the caller may see.
+
+A connected model is outside Kilocam: its pictures have all masks and blurs, whoever asks.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping, Sequence
-from contextlib import asynccontextmanager
+from contextlib import AbstractContextManager, asynccontextmanager, nullcontext
 
 from kilocam.core import CameraKey, now_us
 from kilocam.core.types.geometry import WHOLE_PICTURE
-from kilocam.events import Event
-from kilocam.events.visibility.camera_lookup import CameraLookup, hides_picture
+from kilocam.core.types.turned_away import masks_during
+from kilocam.events import Event, EventsNotFound
+from kilocam.events.visibility.audience import for_outside
+from kilocam.events.visibility.camera_lookup import CameraLookup, may_show_hidden
+from kilocam.events.visibility.masked_events import has_hidden_picture, hides_object
 from kilocam.events.visual_search.picture_checks.interfaces import PermittedPictures
 from kilocam.events.visual_search.picture_checks.open_look import MAX_AGE_US
 from kilocam.events.visual_search.picture_checks.questions import MIN_CONTRAST
@@ -23,7 +29,13 @@ from kilocam.events.visual_search.picture_checks.types import (
 )
 from kilocam.fleet.access import Caller, Problem
 from kilocam.media.codecs import ObjectCrop
-from kilocam.recording.playback import UNALTERED_VIEW, Playback, PlaybackError, ViewOptions
+from kilocam.recording.playback import (
+    UNALTERED_VIEW,
+    Playback,
+    PlaybackError,
+    ViewOptions,
+    masked_view,
+)
 
 
 class PictureChecks:
@@ -67,9 +79,21 @@ class PictureChecks:
     async def check_event(
         self, tenant: str, event: Event, description: str, limit_s: float
     ) -> bool | None:
-        """Whether an event's best picture fits, without masks; None: no model could tell."""
-        pictures = self._pictures(tenant, [event], {})
-        return await self._service.check_event(pictures, event, description, limit_s)
+        """Whether an event's best picture fits, for an alert; None: no model could tell.
+
+        Alerts become messages, so the built-in model gets masks too, but no blurs.
+        """
+        hidden = await self._cameras.masks(CameraKey(tenant, event.camera))
+        if not self._is_connected:
+            hidden = tuple(each for each in hidden if not isinstance(each, str))
+        pictures = self._pictures(
+            tenant, [event], {event.camera: masked_view(hidden)} if hidden else {}
+        )
+        # An unsure answer sends a message, and a blur of plates must not do so for each person.
+        is_open = not hides_object(event, hidden)
+        return await self._service.check_event(
+            pictures, event, description, limit_s, is_open=is_open
+        )
 
     async def look_now(
         self, caller: Caller, camera: str, question: str, limit_s: float
@@ -82,7 +106,8 @@ class PictureChecks:
             FleetNotFound: the caller has no such camera.
             Problem: it has no recent picture, or its masks have changed meanwhile.
         """
-        key, view = await self._cameras.view(caller.for_camera(camera), camera)
+        with self._for_model(caller):
+            key, view = await self._cameras.view(caller.for_camera(camera), camera)
         try:
             picture, at_us = await self._playback.crop(key, None, WHOLE_PICTURE, view)
         except PlaybackError:
@@ -93,8 +118,16 @@ class PictureChecks:
         answer = None
         if picture.contrast >= MIN_CONTRAST:
             answer = await self._service.ask(picture.jpeg, question, limit_s)
-        await self._cameras.check_view(caller, key, view)
-        return (answer or None) if view.hidden else answer, at_us
+        with self._for_model(caller):
+            await self._cameras.check_view(caller, key, view)
+        return (answer or None) if masks_during(view.hidden, at_us) else answer, at_us
+
+    @property
+    def _is_connected(self) -> bool:
+        return not self._service.vision.is_small
+
+    def _for_model(self, caller: Caller) -> AbstractContextManager[None]:
+        return for_outside(caller.tenant) if self._is_connected else nullcontext()
 
     @asynccontextmanager
     async def _permitted(
@@ -102,11 +135,13 @@ class PictureChecks:
     ) -> AsyncIterator[PermittedPictures]:
         cameras = {each.camera for each in targets}
         events = [each for each in targets if isinstance(each, Event)]
-        viewed = [each for each in cameras if not caller.for_camera(each).operates(each)]
-        views = await asyncio.gather(*(self._cameras.view(caller, each) for each in viewed))
+        with self._for_model(caller):
+            viewed = [e for e in cameras if not caller.for_camera(e).sees_behind_masks(e)]
+            views = await asyncio.gather(*(self._cameras.view(caller, each) for each in viewed))
         masked = {key.camera: view for key, view in views if view.hidden}
         yield self._pictures(caller.tenant, events, masked)
-        await asyncio.gather(*(self._cameras.check_view(caller, *each) for each in views))
+        with self._for_model(caller):
+            await asyncio.gather(*(self._cameras.check_view(caller, *each) for each in views))
 
     def _pictures(
         self, tenant: str, events: Sequence[Event], masked: Mapping[str, ViewOptions]
@@ -115,11 +150,13 @@ class PictureChecks:
         views = {
             event.id: view
             for event in events
-            if (view := masked.get(event.camera)) and hides_picture(view.hidden, event.box)
+            if (view := masked.get(event.camera)) and may_show_hidden(event, view.hidden)
         }
 
         async def crop(event: Event) -> ObjectCrop:
-            key, view = CameraKey(tenant, event.camera), views.get(event.id, UNALTERED_VIEW)
+            key, view = CameraKey(tenant, event.camera), masked.get(event.camera, UNALTERED_VIEW)
+            if has_hidden_picture(event, view.hidden):
+                raise EventsNotFound(f"the object of event {event.id!r} is behind a mask")
             return (await self._playback.crop(key, event.best_us, event.box, view))[0]
 
         async def scene(camera: str, at_us: int | None) -> tuple[ObjectCrop, int]:

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 
 from kilocam.fleet import DEFAULT_TENANT, SYSTEM, AuditEntry, AuditLog, Principal, Role
+from kilocam.fleet.access.outside import is_for_outside
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.errors import missing_camera
 
@@ -120,6 +121,10 @@ class Caller:
         """Whether it has at least the role operator for a camera."""
         return camera in self.principal.operated or role_allows(self.principal.role, Role.OPERATOR)
 
+    def sees_behind_masks(self, camera: str) -> bool:
+        """Whether it gets a camera without masks: as its operator, and not for anybody outside."""
+        return self.operates(camera) and not is_for_outside()
+
     def for_camera(self, camera: str) -> Caller:
         """The caller with its role for one camera; a camera that it may not see does not exist."""
         principal = self.principal
@@ -154,5 +159,5 @@ class Caller:
 
 
 def sees_unmasked(caller: Caller) -> bool:
-    """Whether the caller sees hidden areas."""
-    return role_allows(caller.principal.role, Role.OPERATOR)
+    """Whether the caller sees the hidden areas of all its cameras."""
+    return role_allows(caller.principal.role, Role.OPERATOR) and not is_for_outside()

@@ -51,11 +51,13 @@ class PeopleDirectory:
         """All people and cameras; nobody is known while no camera is switched on."""
         return (await self._views(tenant)).whole
 
-    async def load_for_outputs(self, tenant: str) -> KnownPeople:
-        """What outputs may send. Masks and blurs hide faces from them, as from viewers."""
+    async def load_for_outputs(self, tenant: str, *, unmasked: bool = False) -> KnownPeople:
+        """What outputs may send. Masks and blurs hide faces from them, unless `unmasked`."""
         people = (await self._views(tenant)).of_outputs
         if self._rules is None or not people.cameras:
             return NO_PEOPLE
+        if unmasked:
+            return people
         if (masks := self._masks.get(tenant)) is None:
             masks = await self._rules.masks_by_camera(tenant)
             self._masks.put(tenant, masks, lifetime_us=_FRESH_US)

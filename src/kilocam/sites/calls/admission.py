@@ -53,6 +53,8 @@ class CentralCaller(BaseModel):
     masks: dict[str, Redactions] = {}
     switched_off: frozenset[str] = frozenset()
     """Names of privacy switches."""
+    is_for_outside: bool = False
+    """The answer leaves Kilocam, so masks apply whatever the role is."""
 
     def headers(self) -> list[tuple[str, str]]:
         """The headers that carry it."""

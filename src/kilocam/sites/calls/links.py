@@ -11,8 +11,10 @@ import httpx2
 from websockets.asyncio.client import ClientConnection
 
 from kilocam.core import CameraKey
+from kilocam.core.types.turned_away import drawn_masks
 from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.fleet.access import Caller, Problem
+from kilocam.fleet.access.outside import is_for_outside
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
 from kilocam.fleet.tenant_choices import SWITCH_NAMES, load_privacy_switches
 from kilocam.recording.types.sub_streams import camera_of
@@ -157,7 +159,8 @@ class SiteLinks:
             live_only=principal.live_only,
             cameras=None if principal.cameras is None else at_site(principal.cameras),
             operated=at_site(principal.operated),
-            masks={id_.removeprefix(prefix): hidden for id_, hidden in masks.items() if hidden},
+            masks={e.removeprefix(prefix): drawn_masks(masks[e]) for e in masks if masks[e]},
+            is_for_outside=is_for_outside(),
             switched_off=await self._switched_off(site.tenant, path),
         )
 

@@ -232,7 +232,7 @@ async def test_plate_behind_a_mask_does_not_show_by_a_missing_message(dock):
     await dock.watch("ben", BY, ben, classes=["car"], plate="ABC123")
     await film(dock.api, track("car", 60, [0.2, 0.3]), plate="ABC123")
     await dock.skip()
-    assert await dock.told(_DEADLINE_S + 25) == []
+    assert [name for name, _, _ in await dock.told(_DEADLINE_S + 25)] == ["ann"]
     assert [name for name, _, _ in await dock.told(_DEADLINE_S + 25, ben)] == ["ben"]
 
 

@@ -345,17 +345,17 @@ async def test_cameras_and_tenants_take_turns(api, model):
 
 async def test_viewer_learns_nothing_of_a_masked_picture(api, model):
     admin, ben, now = api.admin(), await api.user("Ben", role="viewer"), soon()
-    ok(
-        await admin.put(
-            "/v1/cameras/gate/rules/next-door", json={"kind": "mask", "polygon": LEFT_HALF}
-        )
-    )
     ok(await confirm(admin, "helmet", user=user_id("Ben"), **HELMET))
     masked = await see(api, now, box=LEFT)
     await check(api, model, True)
     await see(api, now, now + 1, score=0.9)  # its best picture is outside the mask now
     shown = await see(api, now + 2)
     await check(api, model, True)
+    ok(
+        await admin.put(
+            "/v1/cameras/gate/rules/next-door", json={"kind": "mask", "polygon": LEFT_HALF}
+        )
+    )
     assert await alerts(admin) == [(masked, False), (shown, False)]
     assert await alerts(ben) == [(shown, False)]
     assert await inbox(api, ben, "event_id", "count") == [(shown, 1)]

@@ -8,7 +8,6 @@ from tests.fakes.push_receiver import push_receiver
 from tests.fakes.whole_api import YARD, ok, refused_field
 from tests.integration.alerts.notifications.test_alerts_in_words import (
     HELMET,
-    LEFT,
     LEFT_HALF,
     alerts,
     check,
@@ -102,7 +101,7 @@ async def test_rule_tells_no_plate_and_no_caption_behind_a_mask(api):
     for name, rule in rules.items():
         ok(await put_rule(ben, name, **rule))
         ok(await put_rule(ann, f"ann-{name}", **rule))
-    await see(api, 1, box=LEFT, label="car", plate="AB 1234")
+    await see(api, 1, box=(0.45, 0.4, 0.1, 0.1), label="car", plate="AB 1234")
     async with api.stores.database.for_tenant("default") as transaction:
         [row] = await transaction.fetch("delete from event returning to_jsonb(event) as fields")
         caption = {"description": "a ladder", "words": "car a ladder"}
@@ -114,10 +113,8 @@ async def test_rule_tells_no_plate_and_no_caption_behind_a_mask(api):
             row["fields"] | caption,
         )
 
-    async def all_have_fired():
-        return len(await inbox(api, ann, "rule_name")) == len(rules)
-
-    await until(all_have_fired)
+    await until(lambda: inbox(api, ann, "rule_name"))
+    assert await inbox(api, ann, "rule_name") == [("ann-all",)]
     assert await inbox(api, ben, "rule_name") == [("all",)]
     assert [await preview(ben, **each) for each in rules.values()] == [0, 0, 1]
 

@@ -111,8 +111,6 @@ async def test_rules_and_searches_fire_once_and_no_content_is_stored(linked):
 async def test_central_plate_lists_apply_and_masks_hide_plates(linked):
     centre, north = linked.centre, linked.sites["north"]
     ann, ben = await centre.user("Ann", role="admin"), await centre.user("Ben", role="viewer")
-    mask = {"kind": "mask", "polygon": WHOLE}
-    ok(await north.api.admin().put("/v1/cameras/gate/rules/all", json=mask))
     entries = [{"plate": "AB 1234", "name": "Eve"}]
     ok(await ann.put("/v1/plate-lists/staff", json={"name": "Staff", "entries": entries}))
     ok(await ann.post("/v1/searches", json={"name": "plate", "query": "AB1234"}))
@@ -123,11 +121,20 @@ async def test_central_plate_lists_apply_and_masks_hide_plates(linked):
     await drive_by(north.api, "AB 1234", "XY 9876")
     await follow(linked)
     assert await inbox(centre, ann, "rule_name") == [("ann",), ("ann-search",)]
-    assert "Eve" in (await ann.get("/v1/alerts")).text
-    assert await inbox(centre, ben) == ok(await ben.get("/v1/alerts"))["items"] == []
     given = {"rule": {"name": "trial", "plates": "listed", "quiet_s": 0}}
-    for client, count in ((ann, 1), (ben, 0)):
-        assert ok(await client.post("/v1/notification-previews", json=given))["messages"] == count
+    assert ok(await ann.post("/v1/notification-previews", json=given))["messages"] == 1
+
+    before = [await inbox(centre, each, "rule_name", "count") for each in (ann, ben)]
+    mask = {"kind": "mask", "polygon": WHOLE}
+    ok(await north.api.admin().put("/v1/cameras/gate/rules/all", json=mask))
+    await north.report()
+    await drive_by(north.api, "AB 1234", first=3)
+    await follow(linked)
+    assert [await inbox(centre, each, "rule_name", "count") for each in (ann, ben)] == before
+    assert "Eve" in (await ann.get("/v1/alerts")).text
+    assert ok(await ben.get("/v1/alerts"))["items"] == []
+    for client in (ann, ben):
+        assert ok(await client.post("/v1/notification-previews", json=given))["messages"] == 0
 
 
 @pytest.mark.full

@@ -2,8 +2,8 @@
 
 import asyncio
 import json
-from collections.abc import AsyncGenerator, Mapping
-from contextlib import suppress
+from collections.abc import AsyncGenerator, AsyncIterator, Mapping
+from contextlib import asynccontextmanager, suppress
 from dataclasses import asdict, replace
 from datetime import tzinfo
 from functools import partial
@@ -39,6 +39,7 @@ from kilocam.core.languages import ENGLISH, parse_language, use_language
 from kilocam.core.types.api_model import ApiModel, Moment, SpanOut
 from kilocam.events.reports.story.public_story import IncidentLineOut, StoryOut, line_out, story_out
 from kilocam.events.search.back_translation import translate_back
+from kilocam.events.visibility.audience import for_outside, load_masks
 from kilocam.fleet import Role
 from kilocam.fleet.access import Caller, Problem, Reach
 from kilocam.fleet.access.rate_limit import ConcurrencyLimit
@@ -357,7 +358,8 @@ class AskEndpoints(EndpointSet):
                 partial(CallerData, reads, self._rules),
                 reads.caller.regions_without_plates,
             )
-            reply = await self._asking.ask(question, data, report_step, without_plates)
+            for_model = partial(_for_model, reads)
+            reply = await self._asking.ask(question, data, report_step, without_plates, for_model)
             return replace(reply, silent_regions=reads.settle())
 
         return await self._inquire(caller, given.question, answer)
@@ -367,6 +369,12 @@ class AskEndpoints(EndpointSet):
             return await self._reads.run(caller, use, ReadPurpose("ask", text))
         except ToolRefused as error:
             raise Problem(error.status, error.kind, str(error)) from error
+
+
+@asynccontextmanager
+async def _for_model(reads: LocalReads) -> AsyncIterator[bool]:
+    with for_outside(reads.caller.tenant):
+        yield bool(await load_masks(reads.sources.events.database))
 
 
 def _name(caller: Caller) -> str:

@@ -3,7 +3,7 @@
 import asyncio
 import math
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, date, timedelta, tzinfo
 
@@ -16,6 +16,7 @@ from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import overlaps
 from kilocam.core.types.object_classes import CAMERA_GROUPS, SEEN_LABELS
+from kilocam.core.types.turned_away import drawn_masks
 from kilocam.events import EventQueries, stored_labels
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.kinds.analysis_results import SkipReason
@@ -33,6 +34,7 @@ from kilocam.events.rules.uncounted import UNCOUNTED
 from kilocam.events.store.erased_times import load_erasure_version
 from kilocam.events.transactions import fetch_planned_rows
 from kilocam.events.types import ANALYSED, EventFilter
+from kilocam.events.visibility.audience import masks_key
 
 _SQL = load_queries("kilocam.events.reports.charts")
 
@@ -85,7 +87,7 @@ class ChartService:
         self._database = database
         self._clock = clock
         self._digests = DigestService(database, UTC, clock)
-        self._days = Cache[tuple[ChartScope, int, int, str], CountedDay](
+        self._days = Cache[tuple[ChartScope, int, int, str, Hashable], CountedDay](
             _MAX_CACHED_CAMERA_DAYS, clock
         )
         self._reading = asyncio.Lock()
@@ -167,7 +169,7 @@ class ChartService:
     async def _day(self, scope: ChartScope, bounds: Sequence[int]) -> CountedDay:
         async with self._reading:
             version = await load_erasure_version(self._database, scope.tenant)
-            key = (scope, bounds[0], bounds[-1], version)
+            key = (scope, bounds[0], bounds[-1], version, await masks_key(self._database))
             if (day := self._days.get(key)) is not None:
                 return day
             counts = await self._counts(scope, bounds)
@@ -263,7 +265,7 @@ def _count_tracks(
         steps = np.linspace(0, walked[-1], int(walked[-1] * _STEPS_A_CELL) + 2)
         # An index that occurs several times is raised once.
         cells[np.interp(steps, walked, y).astype(int), np.interp(steps, walked, x).astype(int)] += 1
-    masks = [each for each in hidden if not isinstance(each, str)]
+    masks = [each for each in drawn_masks(hidden) if not isinstance(each, str)]
     for row, column in np.argwhere(cells).tolist():
         box = (column / COLUMNS, row / ROWS, 1 / COLUMNS, 1 / ROWS)
         if any(overlaps(mask, box) for mask in masks):

@@ -4,7 +4,7 @@ Comparing a month of events with their embeddings takes a second. So the result 
 kept in memory, for as long as the day has been over: only late footage can add to it.
 """
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Hashable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -17,6 +17,7 @@ from kilocam.events.imported_ranges import load_last_imports
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.transactions import custom_plan_transaction
 from kilocam.events.types import EventFilter
+from kilocam.events.visibility.audience import masks_key
 
 _SQL = load_event_queries("kilocam.events.visual_search.embeddings")
 
@@ -68,7 +69,7 @@ class MissingEmbeddingFinder:
     def __init__(self, database: TenantDatabase, clock: Clock) -> None:
         self._database = database
         self._clock = clock
-        self._days = Cache[tuple[str, str, int], MissingEmbeddings](_MAX_CACHED, clock)
+        self._days = Cache[tuple[str, str, int, Hashable], MissingEmbeddings](_MAX_CACHED, clock)
 
     async def find(
         self,
@@ -110,7 +111,7 @@ class MissingEmbeddingFinder:
         over_us = self._clock.wall_us() - day_us - DAY_US
         if over_us < HOUR_US:
             return None
-        key = (query.tenant, query.model, day_us)
+        key = (query.tenant, query.model, day_us, await masks_key(query.transaction))
         if (missing := self._days.get(key)) is None:
             await query.transaction.execute(_SQL["allow_nested_loops"], "off")
             missing = await query.fetch(

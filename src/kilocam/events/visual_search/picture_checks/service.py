@@ -117,16 +117,27 @@ class PictureCheckService:
         return run.result()
 
     async def check_event(
-        self, pictures: PermittedPictures, event: Event, description: str, limit_s: float
+        self,
+        pictures: PermittedPictures,
+        event: Event,
+        description: str,
+        limit_s: float,
+        *,
+        is_open: bool = False,
     ) -> bool | None:
-        """Ask the vision model before all waiting questions; None: it could not tell in time."""
+        """Ask the vision model before all waiting questions; None: it could not tell in time.
+
+        `is_open`: as for `EventVerdicts`.
+        """
         if not self._can_ask(description):
             return None
         conditions = PictureConditions.parse(description)
         with suppress(TimeoutError):
             async with asyncio.timeout(limit_s):
                 for model in self._try_models():
-                    verdicts = EventVerdicts(self._database, model, pictures, conditions)
+                    verdicts = EventVerdicts(
+                        self._database, model, pictures, conditions, is_open=is_open
+                    )
                     with _noting_failure([]):
                         await _look_urgently(verdicts, event)
         return verdicts.by_id.get(event.id)

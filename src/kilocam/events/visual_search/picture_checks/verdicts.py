@@ -70,7 +70,10 @@ class StoredAnswers:
 
 
 class EventVerdicts:
-    """The verdicts for one description and caller. Methods raise `KilocamError`."""
+    """The verdicts for one description and caller. Methods raise `KilocamError`.
+
+    With `is_open`, the masks of the pictures hide no part of their objects, so a "no" holds.
+    """
 
     def __init__(
         self,
@@ -78,7 +81,10 @@ class EventVerdicts:
         model: VisionModel,
         pictures: PermittedPictures,
         conditions: PictureConditions,
+        *,
+        is_open: bool = False,
     ) -> None:
+        self._doubtful = {} if is_open else pictures.masks
         self.model = model
         self.conditions = conditions
         self._pictures = pictures
@@ -95,7 +101,7 @@ class EventVerdicts:
     async def load(self, events: Sequence[Event]) -> None:
         """Take the verdicts that need no model."""
         if self.conditions.absent:  # a mask may hide the helmet
-            self.by_id |= dict.fromkeys(self._pictures.masks)
+            self.by_id |= dict.fromkeys(self._doubtful)
         for id_, answers in (await self._stored.load(events, self._pictures.masks)).items():
             self._judge(id_, answers)
 
@@ -119,4 +125,4 @@ class EventVerdicts:
         if answers:
             self.sureness[id_] = answers[0]
         # What the model does not see may be under a mask.
-        self.by_id[id_] = (verdict or None) if id_ in self._pictures.masks else verdict
+        self.by_id[id_] = (verdict or None) if id_ in self._doubtful else verdict

@@ -150,7 +150,6 @@ def regional_digest_mailer(settings: Settings, stores: ApiStores) -> DigestMaile
         partial(load_time_zone, fleet.documents, default=settings.site.zone),
         public_url=settings.http.public_url,
         load_cameras=fleet.camera_names,
-        load_masks=fleet.rules.masks_by_camera,
         load_sites=stores.site_links.directory.sites,
         load_regional=lambda zone, day: digests.load(caller(), zone, day),
     )

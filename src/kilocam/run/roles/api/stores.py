@@ -138,6 +138,7 @@ async def open_stores(
         streams=chooser,
         stored_classes=classes.find_stored,
         imported=events.imported,
+        database=database,
     )
     matcher = Matcher(database, installation.settings.site.zone, cameras.plates.load)
     return ApiStores(

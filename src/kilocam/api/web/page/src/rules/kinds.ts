@@ -55,7 +55,7 @@ export const KINDS: Record<Kind, KindInfo> = {
   mask: {
     icon: EyeOff,
     name: t("Mask"),
-    how: t("Mark the corners of what viewers are not to see"),
+    how: t("Mark the corners of what viewers, alerts and other programs are not to see"),
     shape: AREA,
   },
   blur: {

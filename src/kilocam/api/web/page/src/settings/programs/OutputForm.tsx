@@ -28,6 +28,7 @@ const valuesOf = ({ text, all }: Values) => ({
   sasl_mechanism: (text("user") && text("sasl_mechanism")) as Sent["sasl_mechanism"],
   classes: all("classes"),
   alerts: !!text("alerts"),
+  unmasked: !!text("unmasked"),
   pictures: !!text("pictures"),
   live: !!text("live"),
   switches: !!text("switches"),
@@ -71,6 +72,7 @@ export function OutputForm({ output, kinds, reload }: Given) {
           <Field name="discovery_prefix" label={t("Discovery prefix of Home Assistant")} placeholder="homeassistant" initial={output?.discovery_prefix} />
         </>
       )}
+      <Check name="unmasked" label={t("Also send what masks and blurs hide")} initial={output?.unmasked} />
       {!output && (
         <Check
           key={`since-${kind}`}

@@ -1,0 +1,33 @@
+"""Saved searches match without masks, for operators. Others get only what they could have found."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from kilocam.alerts.checks import find_with_words, fits_colour
+from kilocam.alerts.match import Watch
+from kilocam.alerts.types import Alert
+from kilocam.core.database import Transaction
+from kilocam.events.plates.disclosure import is_masked
+from kilocam.events.visibility.audience import load_masks
+from kilocam.events.visibility.masked_events import mask_event
+
+
+async def drop_hidden_alerts(
+    transaction: Transaction, tenant: str, alerts: Sequence[Alert], watches: Mapping[str, Watch]
+) -> tuple[Alert, ...]:
+    """The alerts that need no colour, word or plate which is hidden from the present audience.
+
+    Their events were read for that audience. `watches` has their searches by name.
+    """
+    masks = await load_masks(transaction)
+    asked = [(e.event, watches[e.search].condition) for e in alerts if e.event.camera in masks]
+    has_words = await find_with_words(transaction, tenant, [e for e in asked if e[1].words])
+    shown = []
+    for alert in alerts:
+        hidden, watch = masks.get(alert.event.camera, ()), watches[alert.search]
+        event = mask_event(alert.event, hidden)
+        if event is None or (is_masked(event, hidden) and not fits_colour(watch, event)):
+            continue
+        if not (hidden and watch.condition.words) or has_words(event, watch.condition):
+            shown.append(replace(alert, event=event))
+    return tuple(shown)

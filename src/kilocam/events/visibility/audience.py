@@ -1,0 +1,107 @@
+"""The one place that says for whom masks apply: viewers, and everybody outside Kilocam.
+
+Work runs within `for_caller` or `for_outside`. All that it reads from the event tables then lacks
+what masks hide, and `MaskAccess` gives it masked pictures. Events that were read elsewhere, such as
+by a shared feed, go through `show_events`.
+"""
+
+from collections.abc import Hashable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager
+from dataclasses import replace
+
+from kilocam.core.database import TenantDatabase, Transaction
+from kilocam.core.database.table_views import current_views, reading_through
+from kilocam.core.types.camera_rules import Redactions
+from kilocam.events.moves import whole_event
+from kilocam.events.search.ranking import fetch_events
+from kilocam.events.transactions import event_transaction
+from kilocam.events.types import Event
+from kilocam.events.visibility.masked_events import has_hidden_picture, mask_event
+from kilocam.events.visibility.masked_tables import MaskedTables
+from kilocam.fleet.access import Caller, sees_unmasked
+from kilocam.fleet.access.outside import is_for_outside, marking_outside
+
+
+@contextmanager
+def for_outside(tenant: str) -> Iterator[None]:
+    """Work for a language model, an output, a mail or a message: all masks and blurs apply."""
+    with marking_outside(), reading_through(MaskedTables(tenant)):
+        yield
+
+
+def for_output(tenant: str, *, unmasked: bool) -> AbstractContextManager[None]:
+    """Work for an output, for which an administrator may have lifted the masks."""
+    return for_everybody() if unmasked else for_outside(tenant)
+
+
+def for_caller(caller: Caller) -> AbstractContextManager[None]:
+    """Work for a caller: the masks apply of the cameras that it does not operate."""
+    unmasked = () if is_for_outside() else caller.principal.operated
+    return reading_through(None if sees_unmasked(caller) else MaskedTables(caller.tenant, unmasked))
+
+
+def for_everybody() -> AbstractContextManager[None]:
+    """Work that serves operators too, although another audience may have begun it."""
+    return reading_through(None)
+
+
+async def load_masks(source: TenantDatabase | Transaction) -> Mapping[str, Redactions]:
+    """The masks and blurs that apply to the present audience, by camera."""
+    views = current_views()
+    if not isinstance(views, MaskedTables):
+        return {}
+    if isinstance(source, Transaction):
+        return await views.load_masks(source)
+    if (masks := views.fresh_masks) is not None:
+        return masks
+    async with event_transaction(source, views.tenant) as transaction:
+        return await views.load_masks(transaction)
+
+
+async def masks_key(source: TenantDatabase | Transaction) -> Hashable:
+    """Belongs in the key of each cache of what was read from the event tables."""
+    return tuple((await load_masks(source)).items())
+
+
+async def show_events(
+    source: TenantDatabase | Transaction | None,
+    tenant: str,
+    events: Sequence[Event],
+    masks: Mapping[str, Redactions],
+) -> list[Event]:
+    """The events without what these masks hide, in their order.
+
+    If the best picture of an object is hidden, its best open one takes its place. An object without
+    any is left out. Without a `source` to read them from, no object has other pictures.
+    """
+    covered = [e for e in events if has_hidden_picture(e, masks.get(e.camera, ()))]
+    found: dict[str, Event | None] = dict.fromkeys(each.id for each in covered)
+    if covered and source:
+        with reading_through(MaskedTables(tenant, masks=masks)):
+            found |= {each.id: each for each in await _read_again(source, tenant, covered)}
+    shown = []
+    for event in events:
+        if (stored := found.get(event.id, event)) is not None:
+            moved = replace(
+                event, box=stored.box, best_us=stored.best_us, read_boxes=stored.read_boxes
+            )
+            shown.append(mask_event(moved, masks.get(event.camera, ())))
+    return [each for each in shown if each is not None]
+
+
+async def show_to_audience(
+    source: TenantDatabase | Transaction, tenant: str, events: Sequence[Event]
+) -> Sequence[Event]:
+    """`show_events` with the masks of the present audience."""
+    masks = await load_masks(source) if events else {}
+    return await show_events(source, tenant, events, masks) if masks else events
+
+
+async def _read_again(
+    source: TenantDatabase | Transaction, tenant: str, events: Sequence[Event]
+) -> Sequence[Event]:
+    starts = {each.id: (each.start_us, each.start_us) for each in map(whole_event, events)}
+    if isinstance(source, Transaction):
+        return await fetch_events(source, tenant, starts)
+    async with event_transaction(source, tenant) as transaction:
+        return await fetch_events(transaction, tenant, starts)

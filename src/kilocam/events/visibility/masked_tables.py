@@ -1,0 +1,149 @@
+"""The event tables without what masks hide, for every statement that only reads them.
+
+Masks are applied when events are read, so they also hide what was stored before they were drawn.
+"""
+
+import math
+import re
+import time
+from collections.abc import Collection, Iterable, Mapping
+from functools import lru_cache
+
+from kilocam.core import format_time
+from kilocam.core.database import Transaction
+from kilocam.core.database.named_queries import insert_fragments, load_queries
+from kilocam.core.database.table_views import reading_through
+from kilocam.core.types.camera_rules import Redactions
+from kilocam.core.types.geometry import Point
+from kilocam.core.types.rotation import SWITCH_US, RotatedMask, masks_at
+from kilocam.core.types.turned_away import drawn_masks, turned_away_times
+from kilocam.events.columns import event_fragments
+from kilocam.events.visibility.masked_events import GRID, UNSEEN_CLASSES, blurs_plates
+from kilocam.fleet.access.added_masks import added_masks
+from kilocam.fleet.rules import load_masks_by_camera
+
+_FRESH_S = 2.0
+"""A new mask applies after this time to work that has begun before."""
+TABLES = ("event", "contribution", "rule_hit", "event_count", "notification")
+_SQL = load_queries("kilocam.events.visibility", "masked_tables.sql")
+_TABLE = re.compile(rf"(?:\bfrom|\bjoin|,)\s+({'|'.join(TABLES)})\b")
+_WRITES = re.compile(r"\b(insert|update|delete)\b")
+_PARAMETERS = {
+    "masks": "jsonb",  # by camera, for those that can have hidden events: the polygons
+    "earlier_masks": "jsonb",  # by rotated camera: a time, and the polygons before it
+    "cameras": "text[]",  # those with any mask or blur
+    "blurred_plates": "text[]",
+    "turned_cameras": "text[]",
+    "turned_times": "text[]",  # for each of `turned_cameras`
+}
+_MAX_STATEMENTS = 1024
+
+
+class MaskedTables:
+    """The `TableViews` for one piece of work. It reads the masks when it first needs them.
+
+    Args:
+        tenant: whose masks apply.
+        unmasked: cameras whose masks do not apply.
+        masks: by camera, in place of the stored ones.
+    """
+
+    def __init__(
+        self,
+        tenant: str,
+        unmasked: Collection[str] = (),
+        masks: Mapping[str, Redactions] | None = None,
+    ) -> None:
+        self.tenant = tenant
+        self._unmasked = unmasked
+        self._masks = {camera: hidden for camera, hidden in (masks or {}).items() if hidden}
+        self._arguments = _arguments(self._masks)
+        self._until_s = -math.inf if masks is None else math.inf
+
+    @property
+    def fresh_masks(self) -> Mapping[str, Redactions] | None:
+        """The result of `load_masks`, if that needs no database now."""
+        return self._masks if time.monotonic() < self._until_s else None
+
+    async def load_masks(self, transaction: Transaction) -> Mapping[str, Redactions]:
+        """The masks and blurs that apply, by camera; at a site with those of the central server."""
+        if self.fresh_masks is None:
+            with reading_through(None):
+                masks = dict(await load_masks_by_camera(transaction, self.tenant))
+            for key, added in added_masks().items():
+                masks[key.camera] = tuple(dict.fromkeys((*masks.get(key.camera, ()), *added)))
+            self._masks = {e: masks[e] for e in sorted(masks) if e not in self._unmasked}
+            self._arguments = _arguments(self._masks)
+            self._until_s = time.monotonic() + _FRESH_S
+        return self._masks
+
+    async def rewrite(
+        self, transaction: Transaction, sql: str, args: tuple[object, ...]
+    ) -> tuple[str, tuple[object, ...]]:
+        """The statement behind the views that it needs. Without any mask it stays as it is."""
+        behind_views = _add_views(sql, len(args))
+        if behind_views is None or not await self.load_masks(transaction):
+            return sql, args
+        return behind_views, (*args, *self._arguments)
+
+
+@lru_cache(maxsize=_MAX_STATEMENTS)
+def _add_views(sql: str, argument_count: int) -> str | None:
+    """None if the statement writes, or reads none of the `TABLES`."""
+    code = re.sub("--.*", "", sql)
+    if _WRITES.search(code) or not (tables := sorted(set(_TABLE.findall(code)))):
+        return None
+    values = {
+        name: f"${number}::{kind}"
+        for number, (name, kind) in enumerate(_PARAMETERS.items(), argument_count + 1)
+    }
+    # The server must learn the type of each parameter, also of one that no view uses.
+    used = f"view_parameters as (select {', '.join(values.values())})"
+    values["grid"] = f"'{_array(map(_point, GRID))}'::point[]"
+    values["unseen_classes"] = f"'{_array(UNSEEN_CLASSES)}'::text[]"
+    views = ", ".join(f"{name} as not materialized ({_SQL[name]})" for name in tables)
+    views = insert_fragments(views, {**event_fragments(), **_SQL})
+    views = re.sub(r"@(\w+)", lambda match: f"({values[match[1]]})", views)
+    return f"with {used}, {views} select * from (\n{sql}\n) shown"  # noqa: S608 - our own SQL
+
+
+def _arguments(masks: Mapping[str, Redactions]) -> tuple[object, ...]:
+    """The values of `_PARAMETERS`."""
+    polygons = {
+        camera: tuple(each for each in drawn_masks(own) if not isinstance(each, str))
+        for camera, own in masks.items()
+    }
+    earlier = {
+        camera: [format_time(each.history.changed_us + SWITCH_US), _polygons(masks_at(own, 0))]
+        for camera, own in polygons.items()
+        for each in own
+        if isinstance(each, RotatedMask)
+    }
+    blurred = [camera for camera, own in masks.items() if blurs_plates(own)]
+    turned = {camera: times for camera, own in masks.items() if (times := turned_away_times(own))}
+    hiding = {*blurred, *turned, *(camera for camera, own in polygons.items() if own)}
+    return (
+        {camera: _polygons(polygons[camera]) for camera in hiding},
+        earlier,
+        list(masks),
+        blurred,
+        list(turned),
+        [
+            f"{{{','.join(f'[{format_time(start)},{format_time(end)})' for start, end in times)}}}"
+            for times in turned.values()
+        ],
+    )
+
+
+def _polygons(hidden: Redactions) -> str:
+    return _array(
+        f"({','.join(map(_point, each))})" for each in hidden if not isinstance(each, str)
+    )
+
+
+def _point(point: Point) -> str:
+    return f"({point[0]},{point[1]})"
+
+
+def _array(elements: Iterable[str]) -> str:
+    return f"{{{','.join(f'"{each}"' for each in elements)}}}"
