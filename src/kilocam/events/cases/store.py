@@ -6,17 +6,20 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 
-from kilocam.core import DAY_US, now_us
+from kilocam.core import DAY_US, CameraKey, now_us
+from kilocam.core.languages import translate
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import (
     DocumentStore,
     FleetNotFound,
     InvalidField,
+    Role,
     TokenStore,
     hash_secret,
     missing_document,
     parse_duration_field,
 )
-from kilocam.fleet.access import Caller
+from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.accounts import UserDirectory, hash_password
 from kilocam.recording.evidence import Case, ClipFiles, ShareLink
 
@@ -125,6 +128,20 @@ def check_case(caller: Caller, case: Case) -> Case:
     if not _may_open(caller, case):
         raise missing_document(Case, case.id)
     return case
+
+
+async def check_masks_of_link(caller: Caller, case: Case, cameras: CameraLookup) -> None:
+    """Raise 403 if a link would show what masks hide: only an administrator may choose that."""
+    if caller.principal.role is Role.ADMIN:
+        return
+    for camera in {clip.camera for clip in case.clips if not clip.masked}:
+        if await cameras.masks(CameraKey(caller.tenant, camera)):
+            text = translate(
+                "this case shows what the masks of camera {camera} hide: ask an administrator to "
+                "share it, or save the footage again with masks",
+                camera=camera,
+            )
+            raise Problem(403, "forbidden", text)
 
 
 def name_author(caller: Caller) -> str:

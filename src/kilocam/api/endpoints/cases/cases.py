@@ -11,7 +11,7 @@ from kilocam.core.operations import NewOperation
 from kilocam.core.types.api_model import Nothing
 from kilocam.events.cases.exports import EXPORT, ExportAnswer, Exports
 from kilocam.events.cases.keep_footage import KeepFootage, KeepSteps
-from kilocam.events.cases.store import CaseStore, name_author
+from kilocam.events.cases.store import CaseStore, check_masks_of_link, name_author
 from kilocam.fleet import FleetNotFound, Role
 from kilocam.fleet.access import BinaryAnswer, Caller, Reach
 from kilocam.recording.evidence import (
@@ -184,6 +184,7 @@ class CaseEndpoints(EndpointSet):
     async def share(self, caller: Caller, given: schemas.ShareCase) -> schemas.NewShareLinkOut:
         """A link with the secret in its fragment, which reaches no log of a server."""
         shared = await self.cases.get(caller, given.id)
+        await check_masks_of_link(caller, shared, self.keeping.cameras)
         link, secret = await self.cases.add_link(
             caller, shared, name=given.name, expires_in=given.expires_in, password=given.password
         )
