@@ -107,7 +107,9 @@ async def test_incident_that_goes_on_waits_unless_it_is_opened(api, monkeypatch)
 async def test_masks_hide_pictures_from_the_model_and_descriptions_from_viewers(api, server):
     admin, ben = api.admin(), await api.user("Ben", role="viewer")
     ok(await admin.put("/v1/cameras/gate/rules/left", json={"kind": "mask", "polygon": LEFT_HALF}))
-    event = await see(api, 1, box=LEFT, score=0.9)
+    hidden = await see(api, 100, box=LEFT, score=0.9)
+    event = await see(api, 1, box=(0.45, 0.4, 0.1, 0.1), score=0.9)
+    assert await open_incident(admin, hidden) is None
     assert (await open_incident(ben, event), server.asked) == (None, [])
     assert await open_incident(admin, event) == READING
     scene = server.asked[0].body["messages"][0]["content"][1]["image_url"]["url"].partition(",")[2]

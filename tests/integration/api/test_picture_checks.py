@@ -388,10 +388,10 @@ async def test_caption_says_why_it_is_missing(stage):
 
 async def test_scenes_of_a_caption_have_all_masks(stage):
     stage.vision.is_small, pictures = False, stage.vision.pictures
+    assert (await caption(stage, OPERATOR)).picture_count == 4
     await stage.hide(FAR_AWAY)
-    for caller in (OPERATOR, VIEWER):
-        assert (await caption(stage, caller)).picture_count == 4
-    assert set(pictures[:4]) & set(pictures[4:]) == {pictures[0]}
+    assert (await caption(stage, OPERATOR)).picture_count == 4  # the model is a connected one
+    assert set(pictures[1:4]).isdisjoint(pictures[4:])
     await stage.hide(OVER_THE_HEAD)
     await caption(stage, VIEWER)
     assert set(pictures[:4]).isdisjoint(pictures[8:])
@@ -432,8 +432,8 @@ async def test_moment_needs_footage_and_obeys_masks(stage, monkeypatch):
     await stage.hide(FAR_AWAY)
     for caller in (OPERATOR, VIEWER):
         found = await look(T0 + 4 * S, caller)
-        assert (found.picture_count, found.is_masked) == (3, caller is VIEWER)
-    assert len(set(pictures)) == 6
+        assert (found.picture_count, found.is_masked) == (3, True)
+    assert len(set(pictures)) == 3
     assert re.search('"Who is there.".* code de.* Name nobody', stage.vision.prompts[0])
     assert (await look(T0 - 60 * S)).problem == "footage"
     monkeypatch.setattr(open_look, "now_us", lambda: NOW_US)

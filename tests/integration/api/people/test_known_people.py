@@ -37,7 +37,7 @@ RULES = (
     ({"kind": "blur", "hides": ["heads"]}, False),
     ({"kind": "blur", "hides": ["people"]}, False),
     ({"kind": "mask", "polygon": [[0.97, 0], [1, 0], [1, 0.03]]}, True),
-    ({"kind": "mask", "polygon": [[0, 0], [1, 0], [1, 1], [0, 1]]}, False),
+    ({"kind": "mask", "polygon": [[0, 0], [0.2, 0], [0.2, 1], [0, 1]]}, False),
 )
 """Each with whether the name is still told."""
 

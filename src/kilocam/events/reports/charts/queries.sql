@@ -56,7 +56,8 @@ from unnest($2::text[]) asked (camera) cross join lateral (
 
 -- name: tracks
 -- The first $9 foot points of up to $8 events of a camera, which a hash chooses. A camera's own
--- detection may have the whole picture as its box, and so no place.
+-- detection may have the whole picture as its box, and so no place. Positions behind masks are read
+-- too, so that a track reaches their edge; their cells stay empty.
 with chosen as (
   select id, best, count(*) over () as total from event
   where tenant = $1 and camera = $2 and start >= $3 and start < $4 and class = any($5::text[])
@@ -70,7 +71,7 @@ select total, best as best_us, array(
   select array[(sight -> 2 -> 0)::float8 + (sight -> 2 -> 2)::float8 / 2,
     (sight -> 2 -> 1)::float8 + (sight -> 2 -> 3)::float8]
   from (
-    select sights from contribution
+    select sights from kilocam.contribution
     where tenant = $1 and event = chosen.id and start >= $3::timestamptz - interval '1 minute'
       and start < $4
     order by start limit $9) part, jsonb_array_elements(sights) sight

@@ -10,7 +10,7 @@ import math
 import time
 from collections import Counter, defaultdict
 from collections.abc import Awaitable, Callable, Collection
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, tzinfo
 from functools import partial
 
@@ -38,11 +38,10 @@ from kilocam.events.reports.story.sentences import is_scenery
 from kilocam.events.search.event_queries import EventQueries
 from kilocam.events.search.incidents import QUIET_US, STEP_US
 from kilocam.events.store.enrichments import EnrichmentStore
+from kilocam.events.visibility.audience import for_outside, show_to_audience
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visual_search.picture_checks.interfaces import VisionModel
 from kilocam.events.weak_classes import sure_label
-from kilocam.fleet import Principal, Role
-from kilocam.fleet.access import Caller
 from kilocam.fleet.linked_sites import SiteDirectory
 from kilocam.media.codecs import ObjectCrop
 from kilocam.recording.playback import Playback, PlaybackError, masked_view
@@ -190,12 +189,15 @@ class IncidentDescriber:
         main, connected = facts.events[0], self.models.connected
         if not await self.store.needs_caption(key, main.id):
             return "needless"
-        look = await self._open_look(key, facts)
+        if (shown := await self._without_hidden(key, facts)) is None:
+            return "needless"
         text, model = None, built_in
         if connected and not connected.is_blind:
+            look = await self._open_look(key, shown, has_blurs=True)
             text, model = await self._ask_connected(key, look, connected, share), connected
         if not text and self.models.has_built_in:
             self.counts["asked"] += 1
+            look = await self._open_look(key, shown, has_blurs=False)
             text, model = await look.ask_small_model(built_in), built_in
         if text is None:
             return "over_budget"
@@ -221,18 +223,26 @@ class IncidentDescriber:
                 return None
             raise
 
-    async def _open_look(self, key: CameraKey, facts: StoryFacts) -> IncidentLook:
-        """No model sees a masked area. Blurs are only for viewers, who get no description then."""
-        viewer = Principal(tenant=key.tenant, role=Role.VIEWER, subject="server/describer", name="")
-        _, view = await self.cameras.view(Caller.of(viewer), key.camera)
-        view = masked_view(tuple(each for each in view.hidden if not isinstance(each, str)))
+    async def _without_hidden(self, key: CameraKey, facts: StoryFacts) -> StoryFacts | None:
+        """None if masks hide the main event."""
+        with for_outside(key.tenant):
+            shown = await show_to_audience(self.events.database, key.tenant, facts.events)
+        has_main = bool(shown) and shown[0].id == facts.events[0].id
+        return replace(facts, events=tuple(shown)) if has_main else None
+
+    async def _open_look(
+        self, key: CameraKey, facts: StoryFacts, *, has_blurs: bool
+    ) -> IncidentLook:
+        """No model sees a masked area. Only the built-in one sees through blurs."""
+        hidden = await self.cameras.masks(key)
+        view = masked_view(tuple(e for e in hidden if has_blurs or not isinstance(e, str)))
 
         async def crop(at_us: int, box: Box) -> ObjectCrop:
             return (await self.playback.crop(key, at_us, box, view))[0]
 
-        return IncidentLook(
-            facts, await self.events.object_positions(key.tenant, facts.events[0].id), crop
-        )
+        with for_outside(key.tenant):
+            positions = await self.events.object_positions(key.tenant, facts.events[0].id)
+        return IncidentLook(facts, positions, crop)
 
 
 def _is_over(card: IncidentCard) -> bool:

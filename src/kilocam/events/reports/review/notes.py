@@ -42,7 +42,7 @@ class ReviewDigests:
 
     async def load(self, caller: Caller, zone: tzinfo, days: Iterable[date]) -> list[Digest]:
         """The digests of those days that have begun and are stored."""
-        found, version = [], await self._digests.service.erasure_version(caller.tenant)
+        found, version = [], await self._digests.version(caller.tenant)
         for day in days:
             key = caller.tenant, zone, day, caller.narrow(())
             with suppress(DayNotStored, InvalidEventRequest):

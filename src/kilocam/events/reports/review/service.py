@@ -32,6 +32,7 @@ from kilocam.events.reports.story.importance import add_paths, list_candidates, 
 from kilocam.events.search.incidents import CONTEXT_US, STEP_US
 from kilocam.events.transactions import custom_plan_transaction, fetch_planned_rows
 from kilocam.events.types import Event, event_from_row
+from kilocam.events.visibility.audience import masks_key
 
 _EVENT_SQL = load_event_queries()
 _BLINDING_FAULTS = ("offline", "frozen", "black", "covered")
@@ -153,6 +154,7 @@ class ReviewService:
                 selection.zones,
                 selection.since,
                 undone,
+                await masks_key(transaction),
             )
             earlier = self._scans.get(key) if selection.only_unseen else None
             incidents, after = await scan_incidents(transaction, selection, limit, None, earlier)
