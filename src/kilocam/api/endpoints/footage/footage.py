@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import aclosing, asynccontextmanager
+from contextlib import aclosing, asynccontextmanager, nullcontext
 from datetime import UTC, datetime, tzinfo
 from typing import Annotated
 
@@ -15,6 +15,7 @@ from kilocam.core import HOUR_US, CameraKey, Gap, Span, format_time, now_us
 from kilocam.core.operations import NewOperation
 from kilocam.core.types.api_model import ApiModel, CameraId, Moment, RangeIn, SpanOut
 from kilocam.events.cases.exports import EXPORT, ExportAnswer, Exports, while_masks_hold
+from kilocam.events.visibility.audience import for_outside
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visibility.mask_access import redact_urls_for
 from kilocam.events.visibility.stream_choice import StreamParams, StreamRequest
@@ -82,6 +83,7 @@ class SnapshotIn(StreamParams, FisheyeParams):
             "`at` a browser may cache it for 5 minutes."
         ),
     ] = False
+    masked: Annotated[bool, Field(description="Apply masks and blur, as for viewers.")] = False
 
 
 class TimelapseIn(FisheyeParams, RangeIn):
@@ -219,6 +221,10 @@ class FootageEndpoints(EndpointSet):
     )
     async def snapshot(self, caller: Caller, given: SnapshotIn) -> BinaryAnswer:
         """A picture."""
+        with for_outside(caller.tenant) if given.masked else nullcontext():
+            return await self._take_snapshot(caller, given)
+
+    async def _take_snapshot(self, caller: Caller, given: SnapshotIn) -> BinaryAnswer:
         if caller.principal.live_only and given.at is not None:
             raise Problem(403, "forbidden", "a wall screen sees only the newest picture")
         key, view = await self._cameras.view(caller, given.id)
