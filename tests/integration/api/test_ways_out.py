@@ -215,7 +215,10 @@ async def push_and_service(scene):
     receiver = scene.receiver
     [pushed] = [receiver.decrypt(body) for _, body in receiver.received["/push"]]
     [(_, chat)] = receiver.received["/chat"]
-    return Received(json.dumps(pushed) + chat.decode()), {"event", "pixels"}
+    on_phone = Image.open(BytesIO((await scene.admin.get(pushed["picture"])).content))
+    got = Received(json.dumps(pushed) + chat.decode(), [on_phone])
+    assert len(got.pictures) == 2
+    return got, {"event", "pixels"}
 
 
 async def alert_webhook(scene):

@@ -95,7 +95,7 @@ def compose_message(
     link, picture = f"/#/camera/{camera}" if camera else "/#/health" if problem else "/", ""
     if notification.event:
         link = link_to_moment(camera, at_us, notification.event)
-        picture = f"/v1/cameras/{camera}/snapshot.jpg?at={format_time(at_us)}&width=640"
+        picture = f"/v1/cameras/{camera}/snapshot.jpg?at={format_time(at_us)}&width=640&masked=true"
     body = f"{' · '.join(filter(None, parts))}\n{advice or story}".rstrip()
     return NotificationMessage(
         title=notification.rule_name,
