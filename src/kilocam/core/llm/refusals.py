@@ -109,7 +109,8 @@ def may_be_in(language: str, text: str) -> bool:
     if 2 * sum(each.startswith("LATIN") for each in letters) < len(letters):
         return False
     has_clause = any(len(e.split()) >= _MIN_CLAUSE_WORDS for e in re.split(r"[,;.:\n]", text))
-    return not has_clause or bool(_FUNCTION_WORDS[language].search(text))
+    counts = {code: len(each.findall(text)) for code, each in _FUNCTION_WORDS.items()}
+    return not has_clause or 0 < counts[language] == max(counts.values())
 
 
 def _split_sentences(line: str) -> list[str]:

@@ -10,6 +10,7 @@ from kilocam.events.reports.descriptions.looks import read_description
     "Not available\nThis goes against the terms of the service.",
     "Identifying people is prohibited.",
     "Keine Angabe\nEine Person auf Bildern darf nicht beschrieben werden.",
+    "Die Person in diesem Bild darf nicht beschrieben werden.",
     "Sajnos ebben nem tudok segíteni.",
     "Không thể mô tả\nTôi không thể giúp việc này.",
     "לא ניתן לתאר אנשים",
