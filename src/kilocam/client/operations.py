@@ -977,6 +977,7 @@ class ClientOperations:
         width: int | None = ...,
         part: str = ...,
         key_frame: bool = ...,
+        masked: bool = ...,
     ) -> bytes:
         """Get the picture of a camera at a moment (JPEG)."""
 
@@ -1115,6 +1116,7 @@ class ClientOperations:
         sasl_mechanism: Literal["", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"] = ...,
         classes: list[str] = ...,
         alerts: bool = ...,
+        unmasked: bool = ...,
         pictures: bool = ...,
         live: bool = ...,
         switches: bool = ...,
@@ -1136,6 +1138,7 @@ class ClientOperations:
         sasl_mechanism: Literal["", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"] = ...,
         classes: list[str] = ...,
         alerts: bool = ...,
+        unmasked: bool = ...,
         pictures: bool = ...,
         live: bool = ...,
         switches: bool = ...,

@@ -1209,6 +1209,7 @@ class OutputOut(TypedDict):
     sasl_mechanism: NotRequired[Literal["", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]]
     classes: NotRequired[list[str]]
     alerts: NotRequired[bool]
+    unmasked: NotRequired[bool]
     pictures: NotRequired[bool]
     live: NotRequired[bool]
     switches: NotRequired[bool]

@@ -167,7 +167,7 @@ export type ProblemKindOut = { kind: string; title: string; advice: string; };
 export type ProblemKindList = { items: Array<ProblemKindOut>; next_cursor?: null; };
 export type ActiveCameraList = { silent_regions?: Array<string>; items: Array<string>; next_cursor?: null; };
 export type StreamOut = { name: string; delivered: number; dead_letters: number; stored_dead_letters: number; updated: string; state: "ok" | "idle" | "failing" | "stopped"; last_delivered: string | null; last_error: string; last_error_at: string | null; };
-export type OutputOut = { name: string; in_settings: boolean; status: StreamOut | null; kind?: "webhook" | "mqtt" | "kafka" | "parquet" | null; target?: string; user?: string; sasl_mechanism?: "" | "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512"; classes?: Array<string>; alerts?: boolean; pictures?: boolean; live?: boolean; switches?: boolean; discovery_prefix?: string; every?: string | null; };
+export type OutputOut = { name: string; in_settings: boolean; status: StreamOut | null; kind?: "webhook" | "mqtt" | "kafka" | "parquet" | null; target?: string; user?: string; sasl_mechanism?: "" | "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512"; classes?: Array<string>; alerts?: boolean; unmasked?: boolean; pictures?: boolean; live?: boolean; switches?: boolean; discovery_prefix?: string; every?: string | null; };
 export type OutputList = { items: Array<OutputOut>; next_cursor?: null; kinds: Array<string>; };
 export type StreamList = { items: Array<StreamOut>; next_cursor?: null; };
 export type LetterOut = { event_id: string; camera: string; at: string; why: string; body: Record<string, unknown>; };
@@ -414,7 +414,7 @@ export type Operations = {
   fetch_footage: [{ id: string; idempotency_key?: string | null; from: string; to: string; }, FetchOut];
   get_fetch: [{ id: string; }, FetchOut];
   get_playlist: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; h265?: "no" | "yes"; from: string; to?: string | null; }, Blob];
-  get_snapshot: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; at?: string | null; width?: number | null; part?: string; key_frame?: boolean; }, Blob];
+  get_snapshot: [{ id: string; flat?: string; stream?: "main" | "sub" | "auto"; at?: string | null; width?: number | null; part?: string; key_frame?: boolean; masked?: boolean; }, Blob];
   get_clip: [{ id: string; from: string; to: string; flat?: string; stream?: "main" | "sub" | "auto"; quality?: "full" | "low"; h265?: "no" | "yes"; idempotency_key?: string | null; }, Blob];
   get_timelapse: [{ id: string; from: string; to: string; flat?: string; seconds?: number; idempotency_key?: string | null; }, Blob];
   import_footage: [{ id: string; idempotency_key?: string | null; files: Array<FileToImport>; name?: string; same_camera?: boolean | null; }, FootageImport];
@@ -426,8 +426,8 @@ export type Operations = {
   get_still: [{ id: string; width?: number; }, Blob];
   list_active_cameras: [{ region?: string; }, ActiveCameraList];
   list_outputs: [{ }, OutputList];
-  add_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; sasl_mechanism?: "" | "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512"; classes?: Array<string>; alerts?: boolean; pictures?: boolean; live?: boolean; switches?: boolean; discovery_prefix?: string; since?: "" | "all" | "now"; every?: string | null; }, null];
-  change_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; sasl_mechanism?: "" | "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512"; classes?: Array<string>; alerts?: boolean; pictures?: boolean; live?: boolean; switches?: boolean; discovery_prefix?: string; since?: "" | "all" | "now"; every?: string | null; }, null];
+  add_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; sasl_mechanism?: "" | "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512"; classes?: Array<string>; alerts?: boolean; unmasked?: boolean; pictures?: boolean; live?: boolean; switches?: boolean; discovery_prefix?: string; since?: "" | "all" | "now"; every?: string | null; }, null];
+  change_output: [{ name: string; kind: "webhook" | "mqtt" | "kafka" | "parquet"; url?: string; user?: string; secret?: string; sasl_mechanism?: "" | "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512"; classes?: Array<string>; alerts?: boolean; unmasked?: boolean; pictures?: boolean; live?: boolean; switches?: boolean; discovery_prefix?: string; since?: "" | "all" | "now"; every?: string | null; }, null];
   remove_output: [{ name: string; }, null];
   list_streams: [{ }, StreamList];
   list_letters: [{ name: string; limit?: number; }, LetterList];
