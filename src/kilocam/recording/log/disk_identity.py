@@ -90,10 +90,11 @@ class DiskIdentities:
             self._store(path, entry)
             return
         loss = before.get("loss")
-        if before["id"] != found and Path(before["mount"]) in Path(entry["mount"]).parents:
+        if before["id"] != found and _is_mounted_over(path, before):
             _note_hidden_footage(path, Path(before["mount"]))
-        elif not (is_permitted or found in self._ids() or _has_sealed_files(path)):
-            _log.warning("storage path %s was made anew; earlier footage is not in it", path)
+        elif not (is_permitted or found in self._ids()):
+            # Also if files are left: deleting a large folder takes long, and may not have ended.
+            _log.warning("storage path %s has lost its id, and with it earlier footage", path)
             loss = _Loss(id=(loss or before)["id"], at_us=now_us())
         if loss and loss["id"] != found:
             entry["loss"] = loss
@@ -109,7 +110,7 @@ class DiskIdentities:
             return None
         if (loss := known.get("loss")) and loss["id"] != found:
             return loss["at_us"]
-        return 0 if found is None and not _has_sealed_files(path) else None
+        return 0 if found is None and not _is_mounted_over(path, known) else None
 
     def forget_loss(self, path: Path) -> None:
         """No longer report that the folder has vanished."""
@@ -150,8 +151,8 @@ class DiskIdentities:
         return {}
 
 
-def _has_sealed_files(path: Path) -> bool:
-    return any(path.glob("*.kcw"))
+def _is_mounted_over(path: Path, known: _KnownPath) -> bool:
+    return Path(known["mount"]) in mount_point(path).parents
 
 
 def _note_hidden_footage(path: Path, below: Path) -> None:

@@ -53,8 +53,8 @@ class MissingFootage:
             time = f"from before {_minute(self.vanished_us)}" if self.vanished_us else "in it"
             return (
                 f"storage path {self.path}: the folder was deleted, renamed or emptied, or its "
-                f"disk was replaced, so the footage {time} is gone; if you still have it, move "
-                "all its files back"
+                f"disk was replaced, so footage {time} is gone; if you still have it, move all "
+                "its files back"
             )
         firsts, lasts = zip(*map(recorded_time, self.files), strict=True)
         files = "1 file was" if len(self.files) == 1 else f"{len(self.files)} files were"

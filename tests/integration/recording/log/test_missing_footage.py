@@ -136,6 +136,15 @@ def test_recording_goes_on_after_its_folder_vanished(site: Site, loss: str) -> N
     assert site.missing()
 
 
+def test_folder_that_is_made_anew_during_its_deletion_is_missed(site: Site) -> None:
+    (site.path / "storage-id").unlink()
+    site.start().close()
+    shutil.rmtree(site.path / INVENTORY_FOLDER)
+    for file in site.files:
+        file.unlink()
+    assert site.missing()
+
+
 def test_folder_that_is_back_is_not_missed(site: Site) -> None:
     old = site.path.rename(site.data / "old")
     site.start().close()
