@@ -107,8 +107,11 @@ async def test_full_disk_is_named_whether_or_not_the_database_answers(api, monke
     clock.advance(3 * S)
     disk, database = (await get_health(server)).problems
     assert (disk, disk.kind, database.kind) == (before, "data_disk_full", "database_away")
+    assert "disk is full" in database.detail
+    monkeypatch.setattr(DataDiskWatch, "problem", lambda _: "")
+    clock.advance(3 * S)
+    [database] = (await get_health(server)).problems
     assert "refused" in database.detail
-    assert "/data" in database.detail
 
 
 async def test_settings_on_a_full_disk_get_an_error_with_the_remedy(api, monkeypatch):

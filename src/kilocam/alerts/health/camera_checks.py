@@ -133,7 +133,7 @@ class CameraChecks:
             machine = self._data_disk.machine
             found.append(finding(kind=DATA_DISK_FULL, subject=machine, detail=full_disk))
         if failure:
-            detail = ". ".join(filter(None, (failure, full_disk)))
+            detail = "the database does not answer, and its disk is full" if full_disk else failure
             found.append(finding(kind="database_away", detail=detail))
         return found
 
