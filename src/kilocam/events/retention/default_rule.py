@@ -26,7 +26,6 @@ from kilocam.events.retention.rule_store import (
     StorageDefaults,
     StoredRetentionRule,
     load_defaults,
-    size_in_settings,
 )
 from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.fleet import SYSTEM, Fleet, InvalidField, Role
@@ -93,7 +92,7 @@ class DefaultRetention:
         defaults = await load_defaults(self.fleet.documents, self.storage)
         limits = {each.machine: each.size_in_settings for each in await self.reports.current()}
         if not any(limits):  # a single machine, whose report may be from before its start
-            limits = {"": size_in_settings(self.storage)}
+            limits = {"": self.storage.max_size}
         is_fixed, disk_bytes = all(limits.values()), await self.default_limit()
         size = max(filter(None, limits.values())) if is_fixed else defaults.chosen_size
         machines = sorted(name for name, limit in limits.items() if name and limit)

@@ -11,7 +11,7 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import StorageSettings
 from kilocam.events.retention.forecast import describe_age, is_measured
 from kilocam.events.retention.rule_file import MachineRules
-from kilocam.events.retention.rule_store import CameraRetention, RetentionValues, size_in_settings
+from kilocam.events.retention.rule_store import CameraRetention, RetentionValues
 from kilocam.events.retention.storage_reports import StorageReport
 from kilocam.recording.log import StorageUsage
 from kilocam.recording.types.sub_streams import camera_of, is_sub_stream
@@ -81,7 +81,7 @@ class StorageReporter:
             longest_keep_us=usage.longest_keep_us,
             thinning_problem=thinning.problem if rules.policy.thins else "",
             room_bytes=max(1, usage.used_bytes + usage.free_bytes),
-            size_in_settings=size_in_settings(self._storage),
+            size_in_settings=self._storage.max_size,
             rates=tuple((source, bytes_per_s * rate / total) for source, rate in rates.items()),
             shares=thinning.shares,
             disks=usage.disks,

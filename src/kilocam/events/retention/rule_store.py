@@ -127,12 +127,7 @@ class StorageDefaults(BaseModel):
 
     def max_size(self, storage: StorageSettings) -> int | None:
         """The limit of the machine with these settings; None if it follows the disks."""
-        return size_in_settings(storage) or self.chosen_size
-
-
-def size_in_settings(storage: StorageSettings) -> int | None:
-    """`storage.max_size`, if the file or the environment sets it."""
-    return storage.max_size
+        return storage.max_size or self.chosen_size
 
 
 def _set_keys(storage: StorageSettings) -> tuple[str, ...]:
