@@ -1,7 +1,8 @@
 -- name: plain_activity
 -- The events `e` that are one activity `a`, with the start of a condition. Parked things are none.
+-- Without statistics, the planner would take `moves is null` to pass hardly any row.
 event e cross join lateral (select e.start as began, e.ends as ended, e.arrived as came) a
-where e.moves is null and not {{is_parked_thing}}
+where num_nulls(e.moves) <> 0 and not {{is_parked_thing}}
 
 -- name: move_activity
 -- The same for the things that have also stood: each move is an activity `a`.
