@@ -15,7 +15,7 @@ from kilocam.cli.backup.series import list_series
 from kilocam.core import HOUR_US, MINUTE_US, SECOND_US, CameraKey, format_time, now_us
 from kilocam.recording.log import Archive
 
-pytestmark = [pytest.mark.needs("ffmpeg"), pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.full, pytest.mark.needs("ffmpeg"), pytest.mark.timeout(600)]
 START_US = now_us() // MINUTE_US * MINUTE_US - HOUR_US
 
 
