@@ -112,7 +112,7 @@ def choose_backup(folder: Path) -> Backup:
 
 def _add(installation: Installation, place: Path, make: BackupMaker) -> Backup:
     series = installation_id(installation.key_file)
-    if installation.settings.database.url:
+    if installation.is_shared:  # the name of a single machine may change with its container
         series += f"-{installation.machine_name}"
     number = 1 + max((e.number for e in list_series(place) if e.series == series), default=0)
     temporary = _temporary_folder(place, series)

@@ -193,9 +193,8 @@ class FootageShifter(ImportSteps):
         progress.done_batches += 1
         progress.event_count += event_count
         share = _COPYING_SHARE + (1 - _COPYING_SHARE) * number / (len(batches) + 1)
-        async with run.transaction(
-            outcome := NextStep(progress.model_dump(), share)
-        ) as transaction:
+        outcome = NextStep(progress.model_dump(), share)
+        async with run.transaction(outcome) as transaction:
             if number < len(batches):
                 await move_batch(transaction, shift, batches[number])
             elif progress.spans:
