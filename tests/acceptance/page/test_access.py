@@ -7,6 +7,8 @@ from playwright.sync_api import expect
 from testlib.page_user import REFUSED, SIZES, KilocamProcess, Person
 from testlib.postgres import open_directory
 
+pytestmark = pytest.mark.full
+
 
 @pytest.fixture(scope="module")
 def visit(chromium):

@@ -5,10 +5,12 @@ import base64
 import pytest
 import pytest_asyncio
 from tests.fakes.whole_api import SPAN, ok
+from tests.integration.api.test_forwarding import linked
 
 from kilocam.fleet import FleetConflict, SiteCameras
 from kilocam.fleet.removed_cameras import RemovedCameraId, find_successor
 
+__all__ = ["linked"]
 pytestmark = pytest.mark.asyncio
 URL = "rtsp://127.0.0.1:9/bedroom"
 MASK = {"kind": "mask", "polygon": [[0, 0], [1, 0], [1, 1]]}
@@ -109,3 +111,17 @@ async def test_site_continues_only_its_own_cameras(api):
     assert (await admin.post("/v1/tokens", json=token)).status_code == 409
     ok(await admin.post("/v1/tokens", json=token | {"same_site": True}))
     ok(await admin.post("/v1/tokens", json=token))
+
+
+async def test_camera_that_is_added_at_a_site_returns_only_by_choice(linked):
+    admin, there = linked.centre.admin(), linked.sites["north"].api.admin()
+    new = {"site": "north", "name": "Door", "url": URL}
+    ok(await admin.post("/v1/cameras", json=new | {"groups": ["Front"]}))
+    ok(await admin.delete("/v1/cameras/north-door"))
+    assert (await admin.post("/v1/cameras", json=new | {"id": "door"})).status_code == 409
+    added = ok(await admin.post("/v1/cameras", json=new | {"same_camera": False}))
+    assert (added["id"], added["groups"]) == ("north-door-new", ["north"])
+    same = new | {"id": "door", "name": "Old door", "same_camera": True}
+    added = ok(await admin.post("/v1/cameras", json=same))
+    assert (added["id"], added["groups"]) == ("north-door", ["north", "Front"])
+    assert {"door", "door-new"} < {each["id"] for each in await items(there, "/v1/cameras")}

@@ -71,7 +71,10 @@ function WithSession({ route }: { route: Route }) {
       ) : session ? (
         <SignedIn {...{ route, fleet }} />
       ) : (
-        <main class="note">{(fleet.trouble && trouble) || t("Loading…")}</main>
+        <main class="note">
+          <h1 class="visually-hidden">Kilocam</h1>
+          {(fleet.trouble && trouble) || t("Loading…")}
+        </main>
       )}
       <Overlays />
     </SharedContext.Provider>

@@ -109,7 +109,7 @@ function RemovedUsers({ users, reload }: { users: RemovedUserOut[]; reload: () =
   };
   return (
     <>
-      <h3>{t("Removed and kept out")}</h3>
+      <h2>{t("Removed and kept out")}</h2>
       <ul class="rows">
         {users.map((user) => (
           <li key={user.id}>
