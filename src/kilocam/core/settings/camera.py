@@ -71,7 +71,8 @@ class _CameraBasics(Section):
     viewers. Without it, such an id is refused."""
     ignore: Annotated[tuple[IgnoredAreaSettings, ...], Field(max_length=32)] = ()
     """Areas in which objects are not detected, such as `[{polygon = [[0, 0], [0.3, 0], [0.3, 0.5]],
-    classes = ["person"]}]`. Corners are fractions of the picture. Without `classes`: all."""
+    classes = ["person"]}]`. Corners are fractions of the picture as it is shown, after `rotation`.
+    Without `classes`: all."""
 
 
 class CameraSettings(CameraOptions, _CameraBasics):

@@ -43,6 +43,12 @@ function findFilm(query: URLSearchParams, camera?: Camera): Period | null {
   return contains({ from: film.from - HALF_CLIP_MS, to }, at) ? film : null;
 }
 
+/** The live view of a camera that is away shows its last picture. */
+function pictureTime({ now, scrubbed, isLive }: ReturnType<typeof usePlayback>, camera?: Camera): number {
+  const last = isLive && camera?.status.state !== "recording" ? camera?.status.last_packet_at : null;
+  return scrubbed ?? (last && camera?.status.state !== "at_site" ? Date.parse(last) : now);
+}
+
 export function usePlayer(id: string, query: URLSearchParams) {
   const { cameras, session } = useShared();
   const camera = cameras.find((each) => each.id === id);
@@ -96,6 +102,6 @@ export function usePlayer(id: string, query: URLSearchParams) {
     several: ids.length > 1,
     video: useVideoState(),
     zoom: usePictureZoom(),
-    rules: useRules(id),
+    rules: useRules(id, { ...playback, at: imported ? undefined : pictureTime(playback, camera) }),
   };
 }

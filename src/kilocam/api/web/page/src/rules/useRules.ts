@@ -1,5 +1,5 @@
 // The rules of a camera, what they counted today, and the one that is being drawn or changed.
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { api, iso } from "../api";
 import { CountList } from "../operations";
 import { Kind, Point, Rule, hasHits } from "./kinds";
@@ -15,13 +15,18 @@ export type Rules = {
   rules: Rule[];
   counts?: CountList;
   isLoaded: boolean;
+  /** False on a picture from before the camera was turned: rules would lie in the wrong place there. */
+  fitPicture: boolean;
   draft: Draft | null;
   draw: (draft: Draft | null) => void;
   reload: () => void;
 };
 
+/** `at` is the time of the picture that is shown; none for imported footage, which is not turned. */
+type ShownPicture = { at?: number; isLive: boolean; goLive: () => void };
+
 /** The player already says when the camera is gone or the database is away. */
-export function useRules(id: string): Rules {
+export function useRules(id: string, { at, isLive, goLive }: ShownPicture): Rules {
   const [draft, draw] = useState<Draft | null>(null);
   const { data, reload: reloadRules } = useLoad(() => api("list_rules", { id }), [id], COUNT_MS);
   const areas = useLoad(() => api("list_ignored_areas", { id }), [id], COUNT_MS);
@@ -32,5 +37,8 @@ export function useRules(id: string): Rules {
     if (!rules.some(({ kind }) => hasHits(kind))) return undefined;
     return api("count_hits", { id, from: iso(midnight(Date.now())), to: iso(Date.now()) });
   }, [data]).data;
-  return { rules, counts, isLoaded: !!data, draft, draw, reload };
+  const fitPicture = !data?.rotated || at === undefined || at >= Date.parse(data.rotated);
+  const needsLive = !!draft && !fitPicture && !isLive;
+  useEffect(() => void (needsLive && goLive()), [needsLive]);
+  return { rules, counts, isLoaded: !!data, fitPicture, draft, draw, reload };
 }

@@ -66,7 +66,7 @@ export function Stage({ player, listed, onTap }: Props) {
               ))}
             </div>
           )}
-          {!several && !isSub && <RulesOverlay {...rules} />}
+          {!several && !isSub && rules.fitPicture && <RulesOverlay {...rules} />}
           {!isSub && scrubbed === null && !rules.draft && <ObjectBoxes player={player} />}
           {(area || isDrawing) && !rules.draft && <AreaBox key={isDrawing} player={player} />}
         </div>
