@@ -32,7 +32,7 @@ from kilocam.core.types.camera_rules import (
 from kilocam.core.types.object_classes import PACKAGE
 from kilocam.core.types.object_filters import ObjectFilters
 from kilocam.core.types.turned_away import TurnedAway, masks_during
-from kilocam.fleet.camera_rotation import add_rotations, load_rotations
+from kilocam.fleet.camera_rotation import add_rotations, load_rotation_history, load_rotations
 from kilocam.fleet.camera_rows import lock_camera_row
 from kilocam.fleet.documents import Document, DocumentStore
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest, missing_camera
@@ -263,6 +263,11 @@ class CameraRuleStore:
         """The same as `masks` for all cameras of a tenant that have any."""
         async with tenant_transaction(self._database, tenant) as transaction:
             return await load_masks_by_camera(transaction, tenant)
+
+    async def rotated_us(self, tenant: str, camera: str) -> int:
+        """When the rotation of a camera was last changed; 0 for never."""
+        async with tenant_transaction(self._database, tenant) as transaction:
+            return (await load_rotation_history(transaction, tenant, camera)).changed_us
 
     async def rotations(self, tenant: str) -> Mapping[str, int]:
         """The rotations other than 0 for which rules are stated, also of removed cameras."""

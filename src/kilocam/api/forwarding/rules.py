@@ -39,10 +39,11 @@ class SiteRules:
     ) -> RuleList:
         """The rules of a region, and this server's own masks."""
         if site.events == "send":
-            return RuleList(items=[*await self._here(caller, given.id)])
+            here: RuleList = await self._own["list_rules"].call(caller, given)
+            return here
         there: RuleList = await self._calls.call(caller, site, endpoint, given)
         rules = {rule.name: rule for rule in there.items} | await self._own_masks(caller, given.id)
-        return RuleList(items=[rules[name] for name in sorted(rules)])
+        return RuleList(items=[rules[name] for name in sorted(rules)], rotated=there.rotated)
 
     async def one(
         self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: _NamedRule

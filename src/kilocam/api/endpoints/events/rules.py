@@ -15,6 +15,7 @@ from kilocam.core import CameraKey, format_time
 from kilocam.core.types.api_model import ApiModel, CameraId, Moment, PagedList, RangeIn, WholeList
 from kilocam.core.types.camera_rules import IGNORE_KIND
 from kilocam.core.types.object_classes import PACKAGE
+from kilocam.core.types.rotation import SWITCH_US
 from kilocam.events import RuleHit, RuleHitStore, explain_unknown_class
 from kilocam.events.rules.line_direction import follow_line_direction
 from kilocam.events.rules.uncounted import UNCOUNTED
@@ -136,6 +137,11 @@ class RuleOut(Definition):
 class RuleList(WholeList[RuleOut]):
     """All rules of a camera, by name."""
 
+    rotated: Annotated[
+        str | None,
+        Field(description="Before this time, pictures may have another rotation than the rules."),
+    ] = None
+
 
 class OneRule(ApiModel):
     """A rule."""
@@ -238,7 +244,9 @@ class RuleEndpoints(EndpointSet):
         """All rules of a camera."""
         every = await self._rules.rules(caller.tenant, given.id)
         stored = [rule for rule in every if rule.definition["kind"] != IGNORE_KIND]
-        return RuleList(items=[*await self._out(caller, stored)])
+        rotated_us = await self._rules.rotated_us(caller.tenant, given.id)
+        rotated = format_time(rotated_us + SWITCH_US) if rotated_us else None
+        return RuleList(items=[*await self._out(caller, stored)], rotated=rotated)
 
     @endpoint(
         name="get_rule",
