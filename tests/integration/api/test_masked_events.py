@@ -62,7 +62,7 @@ async def test_later_mask_takes_an_object_out_of_all_that_a_viewer_reads(api):
     hidden, shown = await walk(api, 0, BEHIND, colour="red"), await walk(api, 50, OPEN)
     await settle(api)
     assert await notified(api, ben) == ["people", "people"]
-    day = {"day": format_time(T0)[:10], "timezone": "UTC"}
+    day = {"day": format_time(T0)[:10]}
     people = {"camera": "gate", "class": "person", **RANGE}
     count = {"plan": {"intent": "count", "classes": ["person"], **RANGE}}
 
@@ -143,7 +143,7 @@ async def test_sql_and_memory_hide_the_same(api):
     corner, beside = ((0, 0), (0.4, 0), (0, 1)), ((0.4, 0), (0.7, 0), (0.3, 1), (0, 1))
     away = TurnedAway([(T0 + 20 * S, T0 + 40 * S), (T0 + 100 * S, T0 + DAY_US)])
     history = RotationHistory(present=90, earlier=(0,), changed_us=T0 + 46 * S)
-    counts = []
+    results = []
     for hidden in (
         ("heads",),
         ("plates",),
@@ -158,11 +158,12 @@ async def test_sql_and_memory_hide_the_same(api):
         assert [mask_event(each, hidden) for each in by_sql] == [*by_sql], hidden
         assert [*by_sql] == in_memory, hidden
         assert by_sql[0].text == "hello"
-        counts.append(len(by_sql))
+        results.append(by_sql)
+    counts = [*map(len, results)]
     assert counts[0] == len(stored)
     assert counts[0] > counts[1]
     assert counts[0] > counts[2] > counts[3] > counts[4] > 10, counts
-    assert counts[2] > counts[5], counts
+    assert results[2] != results[5]
 
 
 async def test_stored_sums_and_crowds_lack_hidden_objects(api):

@@ -138,9 +138,11 @@ async def language_model(scene):
     for event in (scene.hidden, scene.shown):
         ok(await admin.post("/v1/incidents/descriptions", json={"event": event}))
     plan = {"intent": "summary", "classes": ["person"]}
-    for more in ({"action": True}, {"intent": "count", "description": "wearing a scarf"}):
+    for more in ({"action": True}, {"intent": "count", "words": ["with", "a", "scarf"]}):
         ok(await admin.post("/v1/ask", json={"plan": plan | more}))
-    earlier = ok(await admin.post("/v1/ask", json={"plan": plan | {"colours": ["red"]}}))
+    earlier = ok(
+        await admin.post("/v1/ask", json={"plan": plan | {"intent": "count", "words": ["red"]}})
+    )
     assert re.search(r"\bred\b", earlier["history"][0]["answer"]), earlier
     turns += [
         calls("find", classes=["person"]),

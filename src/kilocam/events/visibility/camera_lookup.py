@@ -41,6 +41,7 @@ from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.events.visibility.stream_choice import StreamChooser, StreamRequest
 from kilocam.fleet import CameraRuleStore, Fleet, FleetNotFound, FleetUnavailable
 from kilocam.fleet.access import Caller, Problem, sees_unmasked
+from kilocam.fleet.access.outside import is_for_outside
 from kilocam.fleet.names.known_names import NO_PEOPLE, KnownNames, KnownPeople
 from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.plates.lists import PlateDirectory
@@ -131,7 +132,8 @@ class CameraLookup:
 
     async def _hidden(self, caller: Caller, cameras: Collection[str]) -> dict[str, Redactions]:
         masked = [each for each in cameras if not caller.sees_behind_masks(each)]
-        if self._database and len(masked) > _MAX_LOOKUPS:
+        # What leaves cannot be called back, so it does not rely on masks that are seconds old.
+        if self._database and len(masked) > (0 if is_for_outside() else _MAX_LOOKUPS):
             with for_caller(caller):
                 found = await load_masks(self._database)
         else:
