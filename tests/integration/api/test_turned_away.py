@@ -8,22 +8,31 @@ from unittest.mock import AsyncMock
 
 import pytest
 import pytest_asyncio
+from testlib.clock import FakeClock
 from tests.fakes.ptz_camera import PtzCamera, until
 from tests.fakes.whole_api import GATE, T0, S, ok
-from tests.integration.api.test_masks import pictures
+from tests.integration.api.test_masks import NUMBER, pictures
+from websockets.asyncio.client import connect
 
+from kilocam.alerts.health.camera_health import CameraHealthMonitor
 from kilocam.analysis.analyst.live_results import picture_health_service
+from kilocam.api.authentication import SESSION_COOKIE
+from kilocam.api.routes import websocket
 from kilocam.cameras.onvif import OnvifDevice
 from kilocam.cameras.onvif.service import view_watch
 from kilocam.cameras.simulate.onvif.ptz import HeadVector
 from kilocam.core import SystemClock, format_time, now_us
 from kilocam.core.background import cancel_tasks
-from kilocam.core.types.turned_away import OPEN_END_US, turned_away_times
+from kilocam.core.failures import LastingFailure, current_failures
+from kilocam.core.types.reported_status import ReportedCameraStatus
+from kilocam.core.types.turned_away import OPEN_END_US, TurnedAway, turned_away_times
 from kilocam.events.kinds.reported_events import FaultVerdict
+from kilocam.events.visibility import mask_access
 from kilocam.events.visibility.mask_access import MaskAccess
-from kilocam.fleet import FleetUnavailable
+from kilocam.fleet import FleetUnavailable, Role
 from kilocam.fleet.views.history import MOVING
 from kilocam.fleet.views.store import ViewStore
+from kilocam.recording.playback import live_broadcaster
 
 pytestmark = pytest.mark.asyncio
 URL = "/v1/cameras/gate"
@@ -181,3 +190,55 @@ async def test_moved_camera_is_hidden_until_its_masks_are_confirmed(api):
         assert await is_away(api)
     assert (await api.admin().post(f"{URL}/ptz/confirm-masks")).status_code == 204
     assert not await is_away(api)
+
+
+async def test_live_view_stops_at_a_turn_without_waiting_for_the_access_check(served, monkeypatch):
+    monkeypatch.setattr(mask_access, "FRESH_S", 0.0)
+    monkeypatch.setattr(websocket, "RECHECK_S", 3600)
+    monkeypatch.setattr(live_broadcaster, "_TURN_CHECK_S", 0.01)
+    lookups, received = [], []
+
+    class CountedMasks(dict):
+        def get(self, key, default=None):
+            lookups.append(key)
+            return super().get(key, default)
+
+    async def receive(socket):
+        async for message in socket:
+            received.append(message)  # noqa: PERF401 - the test reads it meanwhile
+
+    masks = served.house.masks.hidden = CountedMasks(gate=NUMBER)
+    headers = {"Cookie": f"{SESSION_COOKIE}={served.house.cookie(role=Role.VIEWER)}"}
+    async with connect(served.live("gate"), additional_headers=headers) as socket:
+        receiving = asyncio.create_task(receive(socket))
+        await until(lambda: len(received) > 2)
+        masks["gate"] = (*NUMBER, TurnedAway([(now_us(), OPEN_END_US)]))
+        lookups.clear()
+        await until(lambda: len(lookups) > 30)  # what was on its way has arrived
+        before = len(received)
+        await until(lambda: len(lookups) > 60)
+        assert len(received) == before
+        await cancel_tasks([receiving])
+
+
+async def test_health_names_a_camera_that_stays_turned_away(api):
+    ok(await api.admin().put(f"{URL}/rules/window", json=MASK))
+    status = ReportedCameraStatus(
+        state="recording", since_us=T0, reason="", bitrate_bps=1, fps=1, last_packet_us=T0
+    )
+    clock = FakeClock(now_us())
+    monitor = CameraHealthMonitor(
+        api.stores.database,
+        SimpleNamespace(figures=AsyncMock(return_value={GATE: status})),
+        tenants=AsyncMock(return_value=["default"]),
+        footage=api.stores.playback.footage,
+        is_checker=AsyncMock(return_value=True),
+        region_faults=lambda _: (),
+        clock=clock,
+    )
+    await ViewStore(api.stores.database).change(GATE, lambda h: h.turn(now_us() + 10 * S, S))
+    for named in ([], ["gate"]):
+        await monitor.check()
+        assert [each.camera for each in current_failures() if each.kind == "turned_away"] == named
+        clock.advance(600 * S)
+    LastingFailure("turned_away", "cameras", tenant="default", camera="gate").clear()
