@@ -7,6 +7,8 @@ from kilocam.core.types.object_classes import THING_KINDS, kind_of_label
 from kilocam.core.units import SECOND_US
 from kilocam.events.types import Event, Move
 
+STAY_RULE_KINDS = ("left_object", "loitering")
+"""A hit of these rules counts as a move of one moment, so a bag that is left makes an incident."""
 _UNDECIDED_US = 10 * SECOND_US
 """A new thing can count as parked for this time, until it has clearly moved."""
 

@@ -151,7 +151,13 @@ select tenant, event, min(first), max(last), camera, {{event_class}},
     {{event_class}}),
   case when bool_or(sense in ('seen', 'sought') and (still or {{is_long_contribution}}))
       and {{event_class}} in ({{thing_classes}})
-    then list_moves(jsonb_agg({{move_part}}) filter (where not still or {{is_long_contribution}}),
+    then list_moves(
+      coalesce(jsonb_agg({{move_part}}) filter (where not still or {{is_long_contribution}}), '[]') || (
+        -- The moment at which a rule finds that it stays too long counts as a move.
+        select coalesce(jsonb_agg(jsonb_build_array(false, at_us, at_us, null)), '[]')
+        from rule_hit h, lateral (select (extract(epoch from h.at) * 1000000)::bigint as at_us) hit
+        where h.tenant = $1 and h.event = contribution.event and h.kind in ('left_object', 'loitering')
+          and h.at >= coalesce($6, '-infinity'::timestamptz)),
       (extract(epoch from min(first)) * 1000000)::bigint, (array_agg(still order by start desc))[1],
       $9::jsonb -> contribution.event::text, pg_current_xact_id()::text::bigint + changes_ahead()) end
 from contribution

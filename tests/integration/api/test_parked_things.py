@@ -18,6 +18,7 @@ from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.events.partitions import create_partitions
 from kilocam.events.store.site_events import SiteEvent, SiteEventStore
 from kilocam.events.types import Move
+from kilocam.fleet.rules import load_camera_rules
 from kilocam.run.installation.installation import EVENTS_MIGRATIONS, FLEET_MIGRATIONS
 
 pytestmark = pytest.mark.asyncio
@@ -95,6 +96,30 @@ async def test_car_that_stood_for_days_leaves_today(api):
     await see_car(api, long_ago, long_ago, -1, still=True)
     await see_car(api, long_ago, 50, 51, still=False)
     assert await starts_in_all_views(api) == [at(50)] * 3
+
+
+async def test_bag_that_never_moved_has_a_card_when_a_rule_finds_it_left(api):
+    admin, writer = (
+        api.admin(),
+        WindowWriter(api.stores.database, VERSION, rules_of=load_camera_rules),
+    )
+    rules = {
+        "hall": {"kind": "zone", "polygon": [[0, 0], [1, 0], [1, 1], [0, 1]]},
+        "left": {"kind": "left_object", "zone": "hall", "seconds": 20},
+    }
+    for name, rule in rules.items():
+        ok(await admin.put(f"/v1/cameras/gate/rules/{name}", json=rule))
+    for number in range(0, 30, 2):
+        bag = make_contribution(0, number, label="suitcase", score=0.9)
+        bag = replace(bag, still=True, boxes=[replace(each, box=PLACE) for each in bag.boxes])
+        await writer.write(make_result(number, bag))
+    await api.see(YARD, label="unknown")
+    [hit] = ok(await admin.get("/v1/cameras/gate/hits", params={"rule": "left"}))["items"]
+    assert await starts_in_all_views(api) == [[hit["at"]]] * 3
+    [card] = (await get(admin))["items"]
+    story = " ".join(each["text"] for each in card["story"])
+    assert "was left alone" in story
+    assert "set off" not in story
 
 
 async def test_copy_from_a_site_moves_where_its_boxes_do(api):

@@ -17,9 +17,10 @@ from kilocam.core import DAY_US, HOUR_US, MINUTE_US, CameraKey, Span, Window
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.camera_rules import LeftObject, Line, Rule, Zone
-from kilocam.core.types.object_classes import final_label
+from kilocam.core.types.object_classes import THING_KINDS, final_label, kind_of_label
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.kinds.analysed_pictures import AnalysedPicture
+from kilocam.events.moves import STAY_RULE_KINDS
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.group_rules import (
     GROUP_RULE_KINDS,
@@ -38,6 +39,7 @@ from kilocam.events.rules.track_rules import (
 )
 from kilocam.events.rules.tracks import ObjectTrack, TrackPoint, build_track
 from kilocam.events.rules.uncounted import UNCOUNTED, find_marks, is_uncountable
+from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.transactions import event_transaction, fetch_event_rows, locked_transaction
 from kilocam.events.types import Event, ResultPage, check_limit, invalid_cursor
 from kilocam.events.window_pictures import load_pictures
@@ -390,6 +392,26 @@ async def _put(transaction: Transaction, key: CameraKey, hits: Sequence[RuleHit]
     ]
     if rows:
         await transaction.execute_many(_SQL["put_hit"], rows)
+        await _add_stays_to_moves(transaction, key.tenant, hits)
+
+
+async def _add_stays_to_moves(
+    transaction: Transaction, tenant: str, hits: Sequence[RuleHit]
+) -> None:
+    """Rebuild the parked things that a rule has found, so that each hit makes an incident."""
+    stays = [
+        (hit.event, hit.at_us)
+        for hit in hits
+        if hit.event and hit.kind in STAY_RULE_KINDS and kind_of_label(hit.label) in THING_KINDS
+    ]
+    if stays:
+        ids, times = [id_ for id_, _ in stays], [at_us for _, at_us in stays]
+        rows = await transaction.fetch(
+            _SQL["without_move_at"], tenant, ids, times, earliest_row_us(ids)
+        )
+        await add_contributions(
+            transaction, tenant, ContributionKind.DETECTION, (), [row["id"] for row in rows]
+        )
 
 
 def _encode_page_start(hit: RuleHit) -> str:

@@ -155,3 +155,12 @@ insert into rule_hit (tenant, camera, rule, at, event, ordinal, kind, version, l
 select tenant, camera, rule, at, event, ordinal, kind, version, label,
   case direction when 'left_to_right' then 'right_to_left' else 'left_to_right' end, value, uncertainty
 from swapped;
+
+-- name: without_move_at
+-- Those of some things, which began since $4, that stood at a time ($3) and have no move there yet.
+select distinct e.id::text as id
+from unnest($2::text[]::uuid[], $3::bigint[]) hit (event, at_us)
+  join event e on e.tenant = $1 and e.id = hit.event
+where e.start >= coalesce($4, '-infinity'::timestamptz) and (e.still or e.moves is not null)
+  and not exists (select from jsonb_array_elements(e.moves) move
+    where hit.at_us between (move->>0)::bigint and (move->>1)::bigint);

@@ -17,7 +17,7 @@ from kilocam.core.languages.formats import format_length, quote
 from kilocam.core.types.object_classes import SPEECH, UNKNOWN
 from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.event_attributes import DELIVERED, FACE_STRANGER
-from kilocam.events.moves import has_only_stood, is_parked_thing, sets_off, stops
+from kilocam.events.moves import STAY_RULE_KINDS, has_only_stood, is_parked_thing, sets_off, stops
 from kilocam.events.public_event import describe_plate
 from kilocam.events.reports.story.facts import NO_PATH, ObjectPath, StoryFacts
 from kilocam.events.reports.story.importance import rank_subject
@@ -126,7 +126,8 @@ def _tell_main(facts: StoryFacts, now_us: int) -> Iterator[list[StoryClause]]:
         return
     is_gone, label = now_us - main.end_us > _GONE_US, sure_label(main)
     way = [(translate(_ARRIVALS[e]), main.start_us) for e in _ARRIVALS if e == path.first_edge]
-    if sets_off(main):
+    is_only_hit = main.start_us == main.end_us and any(e.kind in STAY_RULE_KINDS for e in path.hits)
+    if sets_off(main) and not is_only_hit:
         way.append((translate("set off"), main.start_us))
     way += [
         (translate(words, rule=quote(hit.title)), hit.at_us)
@@ -139,7 +140,7 @@ def _tell_main(facts: StoryFacts, now_us: int) -> Iterator[list[StoryClause]]:
         end = [
             (translate(_HEADINGS[e]), _best_moment(main)) for e in _HEADINGS if e == path.heading
         ]
-    if stops(main):
+    if stops(main) and not is_only_hit:
         end.append((translate("stopped"), main.end_us))
     subject, best_us = name_subject(facts), _best_moment(main)
     if label and main.label in facts.several:
