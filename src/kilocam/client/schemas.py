@@ -1071,7 +1071,10 @@ class RuleOut(TypedDict):
     updated: str
 
 
-RuleList = TypedDict("RuleList", {"items": list[RuleOut], "next_cursor": NotRequired[None]})
+RuleList = TypedDict(
+    "RuleList",
+    {"items": list[RuleOut], "next_cursor": NotRequired[None], "rotated": NotRequired[str | None]},
+)
 HitOut = TypedDict(
     "HitOut",
     {
