@@ -12,8 +12,8 @@ from kilocam.events.kinds.reported_events import EventSource
 from kilocam.events.plates.disclosure import disclose_plate, is_masked
 from kilocam.events.types import Event
 
-GRID = tuple(product((0.05, 0.35, 0.65, 0.95), repeat=2))
-"""Points of a box, as shares of its sides. They leave out its rim, as boxes are a little wide."""
+GRID = (0.05, 0.35, 0.65, 0.95)
+"""Lines across a box, as shares of its sides. They leave out its rim: boxes are a little wide."""
 UNSEEN_CLASSES = (SPEECH, SOUND, "doorbell", "input")
 """Events that do not come from pictures, as those of `_UNSEEN_SOURCES`. No mask hides them."""
 _UNSEEN_SOURCES = (EventSource.HEALTH, EventSource.EXTERNAL)
@@ -21,10 +21,10 @@ _PLATE_BLURS = ("plates", "vehicles")
 
 
 def is_covered(box: Box, at_us: int, hidden: Redactions) -> bool:
-    """Whether a box is wholly behind masks: each point of `GRID` lies in one of them."""
+    """Whether a box is wholly behind masks: each crossing of `GRID` lies in one of them."""
     x, y, width, height = box
     polygons = [each for each in _masks_of_moment(hidden, at_us) if not isinstance(each, str)]
-    points = ((_clamp(x + width * right), _clamp(y + height * down)) for right, down in GRID)
+    points = product((_clamp(x + width * e) for e in GRID), (_clamp(y + height * e) for e in GRID))
     return all(any(contains(each, point) for each in polygons) for point in points)
 
 

@@ -8,6 +8,7 @@ import re
 import time
 from collections.abc import Collection, Iterable, Mapping
 from functools import lru_cache
+from itertools import product
 
 from kilocam.core import format_time
 from kilocam.core.database import Transaction
@@ -99,11 +100,19 @@ def _add_views(sql: str, argument_count: int) -> str | None:
     }
     # The server must learn the type of each parameter, also of one that no view uses.
     used = f"view_parameters as (select {', '.join(values.values())})"
-    values["grid"] = f"'{_array(map(_point, GRID))}'::point[]"
     values["unseen_classes"] = f"'{_array(UNSEEN_CLASSES)}'::text[]"
     views = ", ".join(f"{name} as not materialized ({_SQL[name]})" for name in tables)
     views = insert_fragments(views, {**event_fragments(), **_SQL})
-    views = re.sub(r"@(\w+)", lambda match: f"({values[match[1]]})", views)
+    values["grid_is_covered"] = " and ".join(
+        f"point(x{across}, y{down}) <@ any(polygons)"
+        for across, down in product(range(len(GRID)), repeat=2)
+    )
+    lines = ", ".join(
+        f"least(greatest({start} + {size} * {share}::float8, 0), 1) as {start}{number}"
+        for start, size in (("x", "width"), ("y", "height"))
+        for number, share in enumerate(GRID)
+    )
+    views = re.sub(r"@(\w+)", lambda e: f"({values[e[1]]})", views.replace("@grid_lines", lines))
     return f"with {used}, {views} select * from (\n{sql}\n) shown"  # noqa: S608 - our own SQL
 
 

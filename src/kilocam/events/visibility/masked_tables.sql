@@ -10,17 +10,18 @@
 -- When a row's camera was turned away from its masks; null if it never was.
 (select @turned_times::tstzmultirange[])[array_position(@turned_cameras, camera)]
 
+-- name: numbers
+-- A row's `box` as numbers. Behind `offset 0`, each is parsed once.
+(box -> 0)::float8 as x, (box -> 1)::float8 as y, (box -> 2)::float8 as width, (box -> 3)::float8 as height
+
 -- name: place
--- A row's `box` as numbers. `offset 0` has each parsed once.
-select (box -> 0)::float8 as x, (box -> 1)::float8 as y, (box -> 2)::float8 as width,
-  (box -> 3)::float8 as height, {{polygons}} as polygons offset 0
+-- These, and the masks.
+select {{numbers}}, {{polygons}} as polygons offset 0
 
 -- name: is_covered
 -- The `box` of the moment `best` is wholly behind masks, as `is_covered` of `masked_events.py` says.
-(coalesce(best <@ {{turned_times}}, false) or not exists (
-  select from ({{place}}) place, unnest(@grid) share
-  where not point(least(greatest(x + width * share[0], 0), 1), least(greatest(y + height * share[1], 0), 1))
-    <@ any(polygons)))
+(coalesce(best <@ {{turned_times}}, false)
+  or (select @grid_is_covered from (select @grid_lines, polygons from ({{place}}) place offset 0) grid))
 
 -- name: touches
 -- A mask touches a row's `box`.
@@ -45,20 +46,32 @@ exists (select from ({{place}}) place
 -- of events from outside.
 (class <> all(@unseen_classes) and substr(id::text, 15, 9) not in ('8b1c-a5e9', '8b1c-a5ea'))
 
--- name: sights
--- The positions of a contribution, with the names of an event's columns.
-select sight, sight -> 2 as box, timestamptz 'epoch' + (sight -> 0)::bigint / 1000000 * interval '1 second'
+-- name: sight_columns
+-- A `sight` of a contribution, with the names of an event's columns.
+sight -> 2 as box, timestamptz 'epoch' + (sight -> 0)::bigint / 1000000 * interval '1 second'
   + (sight -> 0)::bigint % 1000000 * interval '1 microsecond' as best
-from jsonb_array_elements(sights) sight
+
+-- name: sights
+-- The positions of a contribution.
+select sight, {{sight_columns}} from jsonb_array_elements(sights) sight
 
 -- name: open_sights
--- The positions of the event `stored` that are not wholly behind masks.
-from (
-  select sights from kilocam.contribution
-  where tenant = stored.tenant and event = stored.id
-    and start between stored.start - interval '1 minute' and stored.ends
-) part, lateral ({{sights}}) each
-where not {{is_covered}}
+-- The positions of the event `stored` that are not wholly behind masks. This is `is_covered` without
+-- a subquery for each position, because counts run it for every hidden event.
+from (select {{polygons}} as polygons, {{turned_times}} as turned offset 0) hiding, (
+  select *, {{sight_columns}} from (
+    select sight, @grid_lines from (
+      select sight, {{numbers}} from (
+        select sight, sight -> 2 as box from (
+          select jsonb_array_elements(sights) as sight from kilocam.contribution
+          where tenant = stored.tenant and event = stored.id
+            and start between stored.start - interval '1 minute' and stored.ends
+        ) listed
+      ) boxes offset 0
+    ) parsed offset 0
+  ) grid
+) each
+where not @grid_is_covered and (turned is null or not best <@ turned)
 
 -- name: best_open_sight
 -- The one that takes the place of a hidden best picture.
