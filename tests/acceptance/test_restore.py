@@ -76,7 +76,7 @@ def test_erased_removed_and_corrected_things_stay_so(tmp_path: Path) -> None:
         subprocess.run([sys.executable, "-m", "kilocam", *restore], check=True)
         it.start(extra=disk)
         it.wait_ready()
-        wait_until(lambda: bells() == [at(5)], 120, "the repeated correction and erasure")
+        assert bells() == [at(5)]  # in the first answer
         assert it.get_json("/v1/users")["items"] == []
         with connect(it) as http:
             bearer = {"Authorization": f"Bearer {token['token']}"}

@@ -35,6 +35,7 @@ from kilocam.run.installation.erasure_mirror import ErasureMirror
 from kilocam.run.installation.installation import API_NAME, RECORDER_NAME, Installation
 from kilocam.run.installation.last_time import find_clock_shift, store_time_regularly
 from kilocam.run.installation.local_assignments import LocalAssignments
+from kilocam.run.installation.machine_erasures import is_repeated, repetition_marker
 from kilocam.run.installation.machine_identity import log_names, prepare_to_join
 from kilocam.run.installation.nightly_backups import NightlyBackups
 from kilocam.run.installation.onvif_demand import OnvifDemand
@@ -158,6 +159,8 @@ class Startup:
             if self._installation.is_shared:
                 prepare_to_join(self._installation)
             self._assign_declared_cameras()
+            if "api" not in self._roles:  # then another machine repeats the erasures
+                repetition_marker(self._installation.data).unlink(missing_ok=True)
             return self._stages(self._installation)
         except OSError as error:
             raise data_dir_error(self._installation.data.root, error) from error
@@ -250,6 +253,8 @@ class Startup:
             if "edge" in self._roles and installation.settings.edge.centre
             else [],
         ]
+        if not is_repeated(installation.data):
+            stages = [[_after_repetition(each, installation) for each in stage] for stage in stages]
         return [[_with_reads(each, installation) for each in stage] for stage in stages]
 
     @cached_property
@@ -366,6 +371,14 @@ def _role(name: str, role: str, config: dict[str, object]) -> RoleChild:
         | (ONE_HEAP if role == "api" else {}),
         limits=ChildTimeouts(boot_wait_s=boot_wait_s, stop_s=35.0 if role == "api" else 10.0),
     )
+
+
+def _after_repetition(child: ChildSpec, installation: Installation) -> ChildSpec:
+    """After a restore, these roles would give out what was erased, or accept revoked tokens."""
+    if not isinstance(child, RoleChild) or child.role not in ("streams", "edge", "restream"):
+        return child
+    is_needed = child.is_needed or (lambda: True)
+    return replace(child, is_needed=lambda: is_repeated(installation.data) and is_needed())
 
 
 def _with_reads(child: ChildSpec, installation: Installation) -> ChildSpec:

@@ -14,13 +14,16 @@ from kilocam.cli.backup.copies import TEMPORARY, copy_footage, copy_secret, copy
 from kilocam.cli.backup.erasure_lists import LaterErasures, find_later_erasures
 from kilocam.cli.database_backup import DatabaseRestore, dump_folder, plan_database_restore
 from kilocam.core import ConfigError, KilocamError
+from kilocam.core.data_dir import DataDir
 from kilocam.core.database import HOME
 from kilocam.recording.evidence import copy_clips
 from kilocam.recording.log import prepare_paths
+from kilocam.recording.types.erasures import ErasureList
 from kilocam.run.engines.postgres import EmbeddedPostgres
 from kilocam.run.engines.postgres_backup import restore_database
 from kilocam.run.installation.backup_state import STATE_FILE, BackupStateFile
 from kilocam.run.installation.installation import Installation
+from kilocam.run.installation.machine_erasures import repetition_marker
 from kilocam.run.supervisor.status import DataLock
 
 _REPLACED = "replaced-"
@@ -73,6 +76,8 @@ def restore_backup(
                 restore_database(EmbeddedPostgres(data.postgres, ""), backup.folder / "database")
                 data.restore_marker.touch()
             later.store(data.erasures)
+            if own_database:
+                hold_back_until_repeated(data)
             for path in (backup.folder / "data").iterdir():
                 # The copy of the users would let removed ones in while the database is away.
                 if path.name != data.erasures.name and not (
@@ -96,6 +101,12 @@ def restore_backup(
         schemas = [schema for each in planned.values() for schema in each.run(with_keys)]
     restored = {HOME, *planned} if embedded else {*planned}
     return RestoreResult(restored=restored, old_folder=before, old_schemas=schemas)
+
+
+def hold_back_until_repeated(data: DataDir) -> None:
+    """Let the next start repeat the list of erasures before it serves; raises `OSError`."""
+    if ErasureList(data.erasures).current():
+        repetition_marker(data).touch()
 
 
 def _plan_databases(

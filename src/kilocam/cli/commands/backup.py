@@ -8,6 +8,7 @@ import click
 
 from kilocam.cli.backup import make_backup, restore_backup
 from kilocam.cli.backup.erasure_lists import LaterErasures
+from kilocam.cli.backup.restoring import hold_back_until_repeated
 from kilocam.cli.backup.series import add_place, choose_backup, extend_series
 from kilocam.cli.database_backup import restore_shard
 from kilocam.cli.options import config_option, data_option
@@ -134,6 +135,7 @@ def restore(
         if no_database:
             raise click.UsageError("--shard restores a database: leave out --no-database")
         _name_old_schemas(restore_shard(installation, folder, shard, replace=replace))
+        hold_back_until_repeated(installation.data)
         click.echo(f"the shard {shard} is restored ({backup.shards[shard]}): restart Kilocam")
         return
     if no_database and not (url or backup.shards):

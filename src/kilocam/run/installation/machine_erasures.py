@@ -3,12 +3,33 @@
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
+from functools import partial
+from pathlib import Path
 
+from kilocam.core.background import poll_in_thread
+from kilocam.core.data_dir import DataDir
 from kilocam.core.database import ControlDatabase, DatabaseError, PoolLimits, TenantDatabase
 from kilocam.events.retention.erasure_copy import ErasureCopy, ErasurePlace
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 
 _LIMITS = PoolLimits(connections=1)
+_MARKER_EVERY_S = 1.0
+
+
+def repetition_marker(data: DataDir) -> Path:
+    """Exists from a restore until the API has repeated the list. So long, nothing is given out."""
+    return data.root / "repeating-erasures"
+
+
+def is_repeated(data: DataDir) -> bool:
+    """Whether the database may be served; blocks."""
+    return not repetition_marker(data).exists()
+
+
+async def wait_for_repetition(data: DataDir) -> None:
+    """Return as soon as the database may be served."""
+    if not await asyncio.to_thread(is_repeated, data):
+        await poll_in_thread(partial(is_repeated, data), _MARKER_EVERY_S)
 
 
 def erasure_copy(

@@ -3,7 +3,6 @@
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Collection, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Annotated
@@ -14,12 +13,14 @@ from pydantic_core import to_json
 
 from kilocam.core import (
     SECOND_US,
+    KilocamError,
     RetryDelay,
     format_time,
     group_values,
     now_us,
     skip_partial_outage,
 )
+from kilocam.core.background import cancel_tasks
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.machine_list import KnownMachine
 from kilocam.core.operations import (
@@ -28,6 +29,7 @@ from kilocam.core.operations import (
     NextStep,
     OperationConflict,
     OperationKind,
+    OperationRecord,
     OperationRun,
 )
 from kilocam.core.settings import EdgeSettings
@@ -55,6 +57,9 @@ from kilocam.sites.erasure_deliveries import (
 
 _log = logging.getLogger(__name__)
 _POLL_S = 0.5
+_CATCH_UP_POLL_S = 0.1
+_ROW_STAGES, _ROWS_SHARE = 3, 0.25
+"""After these first stages, and so from this progress on, no row of the erased time is left."""
 _COMPARE_EVERY_S = 10.0
 _SILENT_US = 30 * SECOND_US
 """After so long without news of a delivery, the result names its receiver as pending."""
@@ -116,32 +121,77 @@ class ErasureSteps:
 
     async def run(self, tenants: Callable[[], Awaitable[Collection[str]]]) -> None:
         """Call `repeat_lost` until cancelled: a shard can be restored while Kilocam runs."""
-        retry = RetryDelay(_log, "repeating erasures after a restore", first_s=0.2, longest_s=1)
+        retry = RetryDelay(_log, "repeating erasures after a restore", first_s=0.5, longest_s=5)
         await retry.repeat(partial(self.repeat_lost, tenants), every_s=_COMPARE_EVERY_S)
 
-    async def repeat_lost(self, tenants: Callable[[], Awaitable[Collection[str]]]) -> None:
-        """Repeat all that is in this machine's list, and that the database does not know."""
+    async def catch_up(self, tenants: Callable[[], Awaitable[Collection[str]]]) -> None:
+        """Return when the database has no user, person or event that this machine knows as gone.
+
+        It needs no running worker. The operations go on afterwards, to rewrite the footage.
+        """
+        retry = RetryDelay(_log, "repeating erasures after a restore", first_s=0.2, longest_s=2)
+        while True:
+            try:
+                if await self._catch_up_once(tenants):
+                    retry.succeeded()
+                    return
+            except Exception as error:  # noqa: BLE001 - the database may still be starting
+                await retry.wait(error)
+            else:
+                await asyncio.sleep(_CATCH_UP_POLL_S)
+
+    async def _catch_up_once(self, tenants: Callable[[], Awaitable[Collection[str]]]) -> bool:
+        is_ordered, known = await self.repeat_lost(tenants), self.hidden.current()
+        present, store = set(await tenants()), self.long.store
+        for tenant in {each.tenant for each in known.erasures} & present:
+            with skip_partial_outage():
+                for kind in (SHIFT_KIND, ERASE_KIND):
+                    for record in filter(_has_rows_left, await store.newest(tenant, kind=kind)):
+                        await self._work_on_rows(record)
+        if back := {each.subject for each in known.removals if each.kind == "tenant"} & present:
+            raise KilocamError(f"tenant {min(back)!r} waits for the role control to erase it again")
+        return is_ordered
+
+    async def _work_on_rows(self, record: OperationRecord) -> None:
+        working = asyncio.create_task(self.long.worker.finish(record.tenant, record.id))
+        try:
+            while _has_rows_left(await self.long.store.get(record.tenant, record.id)):
+                if (await asyncio.wait([working], timeout=_CATCH_UP_POLL_S))[0]:
+                    working.result()
+        finally:
+            await cancel_tasks([working])
+
+    async def repeat_lost(self, tenants: Callable[[], Awaitable[Collection[str]]]) -> bool:
+        """Repeat all that is in this machine's list, and that the database does not know.
+
+        Returns False while some erasures are not ordered yet.
+        """
         if not (known := self.hidden.current()):
-            return
+            return True
         removals = group_values((each.tenant, each) for each in known.removals)
         erasures = group_values((each.tenant, each) for each in known.erasures)
-        present = {*await tenants(), SYSTEM}
+        present, is_ordered = {*await tenants(), SYSTEM}, True
         for tenant in removals.keys() & present:
             with skip_partial_outage():
                 await self.removals.repeat(tenant, removals[tenant])
         for tenant in erasures.keys() & present:
-            with skip_partial_outage(), suppress(OperationConflict):  # the rest in the next round
-                await self._repeat_erasures(tenant, erasures[tenant])
+            try:
+                with skip_partial_outage():
+                    is_ordered &= await self._repeat_erasures(tenant, erasures[tenant])
+            except OperationConflict:  # the rest in the next round
+                is_ordered = False
+        return is_ordered
 
-    async def _repeat_erasures(self, tenant: str, known: Sequence[Erasure]) -> None:
+    async def _repeat_erasures(self, tenant: str, known: Sequence[Erasure]) -> bool:
         """Moves come first, or their events would arrive in a time that is erased already."""
         if await self.repeat_moves(tenant, known):
-            return
+            return False
         async with self.long.store.transaction(tenant) as transaction:
             stored = set(await list_erasures(transaction, tenant))
         for each in (each for each in known if not each.move and each not in stored):
             await self.long.store.create(tenant, _repetition(each))
             self.long.worker.wake()
+        return True
 
     async def _step(self, run: OperationRun) -> NextStep | Finished:
         order = ErasureOrder.model_validate(run.input)
@@ -169,7 +219,7 @@ class ErasureSteps:
             return await self._finish(order, erasure, progress)
         if (wait_s := await stages[progress.stage](erasure, progress)) is None:
             progress.stage += 1
-        return NextStep(progress.model_dump(), progress.stage / (len(stages) + 1), wait_s or 0)
+        return NextStep(progress.model_dump(), _share(progress.stage, len(stages)), wait_s or 0)
 
     async def _begin(self, run: OperationRun, order: ErasureOrder, erasure: Erasure) -> NextStep:
         """The check of cases, the erasure and its entry in the audit log are one transaction."""
@@ -296,6 +346,18 @@ class ErasureSteps:
             unreachable=unreachable,
         )
         return Finished(result.model_dump(mode="json"))
+
+
+def _share(stage: int, stage_count: int) -> float:
+    if stage < _ROW_STAGES:
+        return _ROWS_SHARE * stage / _ROW_STAGES
+    return _ROWS_SHARE + (1 - _ROWS_SHARE) * (stage - _ROW_STAGES) / (stage_count - _ROW_STAGES + 1)
+
+
+def _has_rows_left(record: OperationRecord) -> bool:
+    """Of an erasure or a shift."""
+    is_past = record.kind == ERASE_KIND and record.progress >= _ROWS_SHARE
+    return record.is_open and not is_past
 
 
 def _repetition(lost: Erasure) -> NewOperation:

@@ -71,3 +71,16 @@ async def test_lost_removals_are_repeated_once(api):
     async with all_rows(api) as transaction:
         noted = await transaction.fetch("select kind, subject from removal where id !~ subject")
     assert {(e["kind"], e["subject"]) for e in noted} == {e for e in lost if "later" not in e[1]}
+
+
+async def test_catching_up_ends_when_the_rows_are_gone_although_a_case_stays(api):
+    await plant(api)
+    ok(await api.admin().post("/v1/cases", json={"name": "Old", "cameras": ["gate"], **span()}))
+    api.installation.erasures.add([replace(erasure(2, 6, T0), id=str(uuid4()))])
+    await api.application.erasures.catch_up(api.stores.fleet.tenant_ids)
+    assert ok(await api.admin().get("/v1/events"))["items"] == []
+    assert await tables_with(api) <= {"outbox"}
+
+    [case], [id_] = ok(await api.admin().get("/v1/cases"))["items"], await repeat(api)
+    ok(await api.admin().delete(f"/v1/cases/{case['id']}"))
+    assert (await api.stores.operations.worker.finish("default", id_)).result
