@@ -34,6 +34,7 @@ from kilocam.recording.evidence import report_stray_clips
 from kilocam.run.installation.installation import API_NAME, Installation
 from kilocam.run.installation.machine_erasures import catch_up_with_erasures
 from kilocam.run.installation.message_schemas import create_bus
+from kilocam.run.roles.api.after_restore import repeat_after_restore
 from kilocam.run.roles.api.application import ApiApplication, build_application
 from kilocam.run.roles.api.describing import describe_in_idle_time, watch_descriptions
 from kilocam.run.roles.api.known_people import watch_central_link
@@ -124,6 +125,8 @@ async def main(child: RoleProcess) -> None:
         server = replace(shared.server if shared else ApiServer(), bus=bus)
         metrics = child.metrics("api")
         application = await build_application(installation, stores, metrics, stack, server)
+        if not await repeat_after_restore(child, installation, stores, application):
+            return
         watch_descriptions(child.metrics("analyse"), application.describer)
         tasks = _tasks_of_each_process(stores, application, server, bus)
         if is_first:

@@ -48,7 +48,7 @@ from kilocam.fleet.tenant_choices import drop_provisional_zone, load_time_zone
 from kilocam.run.installation.first_token import create_first_token
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.run.installation.local_assignments import LocalAssignments
-from kilocam.run.installation.machine_erasures import erasure_copy
+from kilocam.run.installation.machine_erasures import erasure_copy, wait_for_repetition
 from kilocam.run.installation.message_schemas import create_bus
 from kilocam.run.installation.removed_cameras import list_recordable_cameras, store_removed_cameras
 from kilocam.run.roles.control.shard_work import ShardWork
@@ -173,7 +173,7 @@ class _ControlLoop:
             await self._retry(self._prepare)
             start("checking the places of tenants", partial(self._watch_shards, database))
             if self._installation.settings.mail.host:
-                start("mailing digests", self._mail.run)
+                start("mailing digests", self._mail_digests)
             await self._retry(self._assign)
             rules_known.set()  # retention of events follows that of the cameras
             if not self._installation.is_shared:  # else the process `machine` does it
@@ -184,6 +184,10 @@ class _ControlLoop:
             while True:
                 await asyncio.sleep(align_pause(1.0))
                 await self._retry(self._assign)
+
+    async def _mail_digests(self) -> None:
+        await wait_for_repetition(self._installation.data)
+        await self._mail.run()
 
     async def _retry(self, step: Callable[[], Awaitable[None]]) -> None:
         while True:
