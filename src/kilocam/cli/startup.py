@@ -159,7 +159,7 @@ class Startup:
             if self._installation.is_shared:
                 prepare_to_join(self._installation)
             self._assign_declared_cameras()
-            if "api" not in self._roles:  # then another machine repeats the erasures
+            if self._installation.is_shared and "api" not in self._roles:  # others repeat them
                 repetition_marker(self._installation.data).unlink(missing_ok=True)
             return self._stages(self._installation)
         except OSError as error:
