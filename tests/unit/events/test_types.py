@@ -66,7 +66,7 @@ def test_event_filter_by_camera_and_class(wanted: EventFilter, admitted: bool) -
         "still": False, "colours": "red black", "text": "", "description": "A car.",
         "described_by": "eye-1", "zones": ["yard"], "changed": 7, "plate": "", "tags": "",
         "sound": "", "state_box": "", "state": "", "person_event": "", "face": "", "person_id": "",
-        "read_boxes": "", "found_by": "",
+        "read_boxes": "", "found_by": "", "moves": None,
     }  # fmt: skip
     assert event_from_row(row).colours == ("red", "black")
     assert event_from_row(row).zones == ("yard",)
