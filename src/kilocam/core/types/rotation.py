@@ -8,12 +8,13 @@ earlier footage.
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Annotated, Any, Literal, Self
-
-from pydantic import BeforeValidator
-from pydantic_core import PydanticSerializationUnexpectedValue, core_schema
+from typing import TYPE_CHECKING, Annotated, Any, Literal, Self
 
 from kilocam.core.types.geometry import Box, Point
+
+if TYPE_CHECKING:  # workers of the analysis get masks, and start sooner without pydantic
+    from pydantic import GetCoreSchemaHandler
+    from pydantic_core import CoreSchema
 
 _DIGITS = 12
 """A coordinate that is turned and turned back is the same number again."""
@@ -30,7 +31,16 @@ def _read_degrees(value: object) -> object:
     return int(value) % 360 if isinstance(value, int | float) and value % 90 == 0 else value
 
 
-Rotation = Annotated[Literal[0, 90, 180, 270], BeforeValidator(_read_degrees)]
+class _AnyDegrees:
+    """Pydantic's `BeforeValidator` with `_read_degrees`."""
+
+    def __get_pydantic_core_schema__(self, kind: object, inner: GetCoreSchemaHandler) -> CoreSchema:
+        from pydantic_core import core_schema
+
+        return core_schema.no_info_before_validator_function(_read_degrees, inner(kind))
+
+
+Rotation = Annotated[Literal[0, 90, 180, 270], _AnyDegrees()]
 """Degrees, clockwise."""
 
 
@@ -84,8 +94,10 @@ class RotatedMask(tuple[Point, ...]):
         return mask
 
     @classmethod
-    def __get_pydantic_core_schema__(cls, *_: object) -> core_schema.CoreSchema:
+    def __get_pydantic_core_schema__(cls, *_: object) -> CoreSchema:
         """Pydantic would read and write a plain tuple, without the history."""
+        from pydantic_core import core_schema
+
         return core_schema.no_info_plain_validator_function(
             cls._from_json,
             serialization=core_schema.plain_serializer_function_ser_schema(cls._to_json),
@@ -103,6 +115,8 @@ class RotatedMask(tuple[Point, ...]):
 
     @classmethod
     def _to_json(cls, mask: object) -> dict[str, object]:
+        from pydantic_core import PydanticSerializationUnexpectedValue
+
         if not isinstance(mask, cls):
             raise PydanticSerializationUnexpectedValue("the next type of the union fits")
         rotations = [mask.history.present, *mask.history.earlier]
