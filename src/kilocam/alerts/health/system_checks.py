@@ -119,24 +119,26 @@ class SystemChecks:
             self.storage.current(), self._read_copies(), self.folders.current()
         )
         owners = Audience.OWNING_OPERATORS
-        public = partial(HealthFinding, audience=Audience.VIEWERS, detail_audience=owners)
+        disk_finding = partial(HealthFinding, audience=Audience.VIEWERS, detail_audience=owners)
         found = [] if reports else [HealthFinding(kind=UNCHECKED)]
         for each in reports:
-            finding = partial(public, subject=each.machine)
+            finding = partial(disk_finding, subject=each.machine)
             if each.warning:
                 found.append(finding(kind="short_of_space", detail=each.warning))
             if problem := each.thinning_problem:
                 found.append(finding(kind="not_thinned", detail=problem, audience=owners))
         for folder in folders:
-            finding = partial(public, subject=folder.id)
+            finding = partial(disk_finding, subject=folder.id)
             if losses := ". ".join(each.text for each in folder.losses):
                 found.append(finding(kind="footage_missing", detail=losses))
             if away := "; ".join(folder.away):
                 found.append(finding(kind="disk_failing", detail=away, audience=owners))
         if (store := forecast_store(reports, copies)) and store.warning:
-            found.append(public(kind="short_of_space", subject=store.name, detail=store.warning))
+            found.append(
+                disk_finding(kind="short_of_space", subject=store.name, detail=store.warning)
+            )
         return found + [
-            public(
+            disk_finding(
                 kind="not_copied", subject=self._name_store(e), detail=e.problem, audience=owners
             )
             for e in copies
