@@ -23,6 +23,8 @@ class _MutedCamera(Document):
 
     def with_end(self, until_us: int, at_us: int) -> _MutedCamera:
         """The mute with another end, or a new one if it is over at `at_us`."""
+        if until_us < self.from_us:  # clocks differ, so its start is unknown
+            return self.replace(from_us=0, until_us=until_us)
         if at_us < self.until_us or until_us <= at_us:
             return self.replace(until_us=until_us)
         spans = *self.ended, (self.from_us, self.until_us)

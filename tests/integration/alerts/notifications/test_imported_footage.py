@@ -46,7 +46,7 @@ async def test_imports_neither_cause_nor_prove_an_absence(api):
 async def test_camera_without_an_address_stands_for_its_footage(api):
     admin, path = api.admin(), "/v1/cameras/gate"
     ok(await admin.delete(path))
-    await api.stores.fleet.ensure_camera("default", "gate", actor="test")
+    await api.stores.fleet.ensure_camera("default", "gate", actor="test", same_camera=True)
     await note_import(api.stores.database, GATE, T0)
     await film(api, track("dog", 0, [0.2, 0.3, 0.4, 0.5, 0.6]))
     camera = ok(await admin.patch(path, json={"name": "Gate", "keep": "30d"}))
@@ -93,7 +93,8 @@ async def test_camera_without_an_address_survives_csv_and_can_get_one(api):
     admin, path = api.owner(), "/v1/cameras/film"
     await api.stores.fleet.ensure_camera("default", "film", actor="test", name="Holiday")
     await api.stores.users.refresh("default")
-    file = (await admin.get("/v1/cameras.csv")).content
+    header, *rows = (await admin.get("/v1/cameras.csv")).text.splitlines()
+    file = "\n".join([f"{header},same_camera", *(f"{row},yes" for row in rows)])
     ok(await admin.delete(path))
     ok(await admin.post("/v1/cameras.csv", content=file, headers={"Content-Type": "text/csv"}))
     assert ok(await admin.get(path))["name"] == "Holiday"
