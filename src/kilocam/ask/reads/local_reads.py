@@ -24,7 +24,7 @@ from kilocam.ask.reads.types import (
 )
 from kilocam.core import DAY_US, CameraKey, Gap, GapCause, Span, now_us
 from kilocam.core.types.camera_rules import KINDS, KINDS_WITHOUT_HITS
-from kilocam.core.types.reported_status import OFF_STATE, CameraStatusSource
+from kilocam.core.types.reported_status import IMPORTED_STATE, OFF_STATE, CameraStatusSource
 from kilocam.events import (
     BackfillRequestStore,
     Event,
@@ -179,8 +179,10 @@ class LocalReads:
 
         def add(camera: CameraState) -> CameraState:
             status = statuses.get(CameraKey(self._tenant, camera.id))
-            if status is None or not camera.is_live or camera.state == OFF_STATE:
+            if status is None or not camera.is_live:
                 return camera
+            if camera.state == OFF_STATE and status.state != IMPORTED_STATE:
+                return camera  # a site's film is off here too, but only its site knows that
             reason = redact_urls_for(self.caller, status.reason)
             return replace(camera, state=status.state, since_us=status.since_us, reason=reason)
 
