@@ -92,7 +92,7 @@ async def test_event_on_its_way_from_a_site_is_no_absence(north, has_arrived):
 @pytest.mark.parametrize("events", ["stay"])
 async def test_region_checks_the_description_in_its_own_pictures(north, monkeypatch):
     verdicts = {"poodle": True, "collie": False, "pug": None}
-    check = AsyncMock(side_effect=lambda _pictures, _event, text, _limit_s: verdicts[text])
+    check = AsyncMock(side_effect=lambda _pictures, _event, text, _limit_s, **_: verdicts[text])
     monkeypatch.setattr(PictureCheckService, "check_event", check)
     monkeypatch.setattr(PictureCheckService, "models", lambda _: SimpleNamespace(vision="any"))
     for text in verdicts:

@@ -24,7 +24,8 @@ async def test_zone_must_be_on_a_camera_of_the_rule(api):
     admin, ann = api.admin(), await api.user("Ann", role="operator")
     ben = await api.user("Ben", grants=[{"cameras": ["yard"]}])
     ok(await admin.put("/v1/cameras/gate/rules/door", json=ZONE))
-    ok(await admin.put("/v1/cameras/gate/rules/hedge", json=ZONE | {"kind": "mask"}))
+    hedge = {"kind": "mask", "polygon": [[0.9, 0], [1, 0], [1, 0.1]]}
+    ok(await admin.put("/v1/cameras/gate/rules/hedge", json=hedge))
     for client, rule in [
         (ann, {"zones": ["Entrance"]}),
         (ann, {"zones": ["door", "hedge"]}),
