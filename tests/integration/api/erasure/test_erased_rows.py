@@ -68,7 +68,8 @@ DOCUMENTS = {
         model order, muted camera, published problems, presence, notification rule, push device,
         notification cursor, output, retention rule, storage report, footage age, stay period,
         object store report, erasure delivery, face settings, known person, central link,
-        state boxes of a site, announced output, installation-claim""",
+        state boxes of a site, announced output, installation-claim, ended session, folder report,
+        refresh token, removed user, view history""",
 }
 
 
