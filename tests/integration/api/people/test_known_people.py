@@ -115,7 +115,7 @@ async def test_photos_are_encrypted_and_can_be_replaced_after_a_lost_key(api, tm
     assert [each.vector for each in await store.load_vectors("default")] == [SAMPLE.vector] * 5
     ok(await admin.delete(url))
     assert len(await store.load_vectors("default")) == 4
-    assert not await tables_with(api, anna["photos"][0])
+    assert await tables_with(api, anna["photos"][0]) == {"removal"}
 
     rekeyed = PeopleStore(api.stores.database, Keyring.open(tmp_path / "new-keys.json"))
     with pytest.raises(DecryptionFailed, match="key file"):
@@ -277,7 +277,7 @@ async def test_removal_leaves_the_name_in_no_table(api, monkeypatch):
     await api.see(GATE, 5, opened_in=3)
     assert await list_who(admin) == ["Bo", "", "", "", ""]
     assert not await tables_with(api, "Anna")
-    assert await tables_with(api, anna) == {"audit_log"}
+    assert await tables_with(api, anna) == {"audit_log", "removal"}
     assert [e["action"] for e in await api.audit(anna)] == ["remove_person", "enrol_from_photo"]
     assert (await admin.delete(f"/v1/people/{anna}")).status_code == 404
 
@@ -308,4 +308,4 @@ async def test_name_that_is_saved_during_a_removal_goes_too(api, monkeypatch):
     assert await store.save_face(GATE, event, "known", anna)
     ok(await removals[0])
     assert not await store.save_face(GATE, event, "known", anna)
-    assert await tables_with(api, anna) == {"audit_log"}
+    assert await tables_with(api, anna) == {"audit_log", "removal"}

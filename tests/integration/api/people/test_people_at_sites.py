@@ -120,7 +120,7 @@ async def test_site_sends_faces_only_as_far_as_both_allow(postgres, tmp_path, te
         await shop.disconnect()
         ok(await admin.delete(f"/v1/people/{anna}"))
         ok(await sender.post("/v1/site/tagged-events", json={"events": events}))
-        assert await tables_with(linked.centre, anna) == {"audit_log"}
+        assert await tables_with(linked.centre, anna) == {"audit_log", "removal"}
 
         await shop.api.application.site_people.drop_copies("default")
         assert await tables_with(shop.api, anna) == {"audit_log"}
