@@ -81,7 +81,8 @@ async def test_operator_turns_a_masked_camera_and_a_viewer_does_not(api, camera)
         ok(await ann.post(f"{GATE}/ptz/stop"))
     door = ok(await ann.post(f"{GATE}/presets", json={"name": " Door "}))
     ok(await ann.post(f"{GATE}/ptz/home"))
-    assert ok(await ann.get(f"{GATE}/presets"))["items"] == [door]
+    back, saved = ok(await ann.get(f"{GATE}/presets"))["items"]
+    assert (back["name"], saved) == ("Masked view", door)
     ok(await ann.post(f"{GATE}/ptz/preset", json={"preset": door["preset"]}))
     assert camera.head.position.pan > 0
     assert ok(await ann.delete(f"{GATE}/presets/{door['preset']}")) == door
@@ -96,7 +97,7 @@ async def test_operator_turns_a_masked_camera_and_a_viewer_does_not(api, camera)
     ]
     assert "Door" in entries[-2]["detail"]
     controls = [e for e in api.application.catalogue if "/ptz/" in e.path or "/presets" in e.path]
-    assert [each.tool for each in controls] == [False] * 7
+    assert [each.tool for each in controls] == [False] * 8
 
 
 async def test_servers_without_a_queue_share_a_camera_and_a_dead_ones_move_ends(
