@@ -159,8 +159,6 @@ class CameraEditor:
         removed = await self.fleet.removed_cameras(caller.tenant)
         id_ = given.choose_id(removed)
         others = await load_names(self.fleet, caller.tenant)
-        if given.name:
-            check_name_is_free(others.values(), given.name, given.groups)
         if not given.id and id_ in others:  # that camera has another name now
             id_ = free_id(id_, {*others, *removed})
         camera = CameraInput(
@@ -175,6 +173,8 @@ class CameraEditor:
             restricted=not caller.is_owner,
         )
         await self.check_reach(caller, given)
+        if given.name:
+            check_name_is_free(others.values(), given.name, given.groups)
         returns = camera.id in removed
         added = await self.fleet.add_camera(
             caller.tenant, camera, actor=caller.actor, same_camera=returns
