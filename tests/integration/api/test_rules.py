@@ -161,7 +161,11 @@ async def test_viewers_read_rules_and_operators_change_them(gateway: GatewayFixt
             await viewer.post(f"{RULES}/hall/evaluate", json=SPAN),
         ]
         assert [answer.status_code for answer in answers] == [403, 403, 403]
-        assert (await viewer.get(RULES)).json() == {"items": [], "next_cursor": None}
+        assert (await viewer.get(RULES)).json() == {
+            "items": [],
+            "next_cursor": None,
+            "rotated": None,
+        }
         viewer.cookies.clear()
         assert (await viewer.get(RULES)).status_code == 401
 
