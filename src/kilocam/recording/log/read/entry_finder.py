@@ -81,7 +81,8 @@ class EntryFinder:
     def _shown(self, files: Sequence[CameraEntries], is_outline: bool) -> Sequence[CameraEntries]:
         """Without erased or moved pieces. An entry of an outline is never read."""
         times = self._erasures.current()
-        files = [without_moved(times, file, is_outline=is_outline) for file in files]
+        if any(times.moves(file.key) for file in files):
+            files = [without_moved(times, file, is_outline=is_outline) for file in files]
         return files if is_outline else [without_erased(times, file) for file in files]
 
 
