@@ -14,6 +14,7 @@ from collections.abc import (
     Mapping,
     Sequence,
 )
+from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from typing import Annotated, Any, get_type_hints
 
@@ -25,7 +26,7 @@ from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel
 from kilocam.events.visibility.audience import for_caller
 from kilocam.fleet import Role
-from kilocam.fleet.access import BinaryAnswer, Caller, Reach
+from kilocam.fleet.access import BinaryAnswer, Caller, Reach, sees_unmasked
 from kilocam.sites.forwarding.dispatcher import Dispatcher, Runs
 
 MAX_BODY_BYTES = 1 << 20
@@ -160,7 +161,7 @@ class Endpoint[In: BaseModel, Out](
 
     async def run(self, caller: Caller, given: In) -> Out:
         """Call it for an authorised caller, with its masks, and note a success in the audit log."""
-        with for_caller(caller):
+        with nullcontext() if sees_unmasked(caller) else for_caller(caller):
             result = await self.call(caller, given)
         subject = self.subject(result) if self.subject else ""
         self.audit(caller, given, getattr(result, "name", ""), subject)

@@ -34,14 +34,13 @@ from kilocam.events.plates.disclosure import (
     disclose_face,
     disclose_plate,
     is_masked,
-    load_for_events,
 )
 from kilocam.events.visibility.audience import for_caller, load_masks, show_events
 from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.events.visibility.stream_choice import StreamChooser, StreamRequest
 from kilocam.fleet import CameraRuleStore, Fleet, FleetNotFound, FleetUnavailable
 from kilocam.fleet.access import Caller, Problem, sees_unmasked
-from kilocam.fleet.access.outside import is_for_outside
+from kilocam.fleet.access.caller import is_for_outside
 from kilocam.fleet.names.known_names import NO_PEOPLE, KnownNames, KnownPeople
 from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.plates.lists import PlateDirectory
@@ -247,7 +246,9 @@ class CameraLookup:
         if any(each.face for each in events):
             people = (await self._permitted_people(caller)).behind(hidden)
             events = [disclose_face(each, people) for each in events]
-        known = await load_for_events(self.plates.load, caller.tenant, events)
+        if not any(each.plate for each in events):
+            return tuple(events)
+        known = await self.plates.load(caller.tenant)
         return tuple(shown for each in events if (shown := disclose_plate(each, known)))
 
     async def redact_event(self, caller: Caller, event: Event) -> Event:
