@@ -144,7 +144,7 @@ async def test_session_lasts_while_it_is_used_and_sign_out_ends_all_its_cookies(
         sessions.verify(cookie)
 
 
-async def test_users_sign_in_after_a_start_without_the_database(api, tmp_path, caplog):
+async def test_users_sign_in_after_a_start_without_the_database(api, tmp_path):
     await api.user("Ann", grants=[{"groups": ["Front"]}])
     dead = TenantDatabase((Shard(url=f"postgresql://nobody@/none?host={tmp_path}"),), SECRETS)
     async with open_api(api.installation, dead) as restarted:
@@ -153,7 +153,7 @@ async def test_users_sign_in_after_a_start_without_the_database(api, tmp_path, c
         assert "set-cookie" in (await ann.get("/v1/session")).headers
         assert (await ann.get("/v1/cameras/gate/clip.mp4", params=SPAN)).status_code == 200
         assert (await ann.get("/v1/cameras/yard/clip.mp4", params=SPAN)).status_code == 404
-    assert "action='get_clip'" in caplog.text
+    assert [each["action"] for each in await api.audit("get_clip")] == ["get_clip"]
 
 
 async def test_audit_log_names_views_and_changes_and_cannot_be_erased(api):
