@@ -199,5 +199,10 @@ async def test_schema_has_nothing_that_a_copy_would_break(home):
             "only_old",
             "not_erased",
             "note_erased_end",
+            # These four ignore the login of control, with which a move copies and deletes rows.
+            "note_user",
+            "note_person",
+            "note_photo",
+            "note_token",
             "wake",
         }
