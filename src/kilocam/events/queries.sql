@@ -166,7 +166,7 @@ from contribution
 where tenant = $1 and event = any($2::text[]::uuid[])
   and start >= coalesce($6, '-infinity'::timestamptz)
 group by tenant, event, camera, said, by, arrived
-returning {{event_content}}, still, arrived, former_classes;
+returning {{event_content}}, still, arrived, former_classes, moves;
 
 -- name: add_to_outbox
 -- Adds messages to the outbox, which the control process publishes.

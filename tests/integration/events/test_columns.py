@@ -18,7 +18,7 @@ pytestmark = pytest.mark.asyncio
 
 RENAMED = {"class": "label", "start": "start_us", "ends": "end_us", "best": "best_us"}
 ONLY_IN_TABLE = {"tenant", "words", "document", "plate_key", "arrived", "former_classes"}
-NOT_STORED = {"known_plates", "plate_match", "name"}
+NOT_STORED = {"known_plates", "plate_match", "name", "whole"}
 COLUMNS = """select attname from pg_attribute
 where attrelid = $1::text::regclass and attnum > 0 and not attisdropped"""
 
