@@ -35,10 +35,13 @@ from tests.integration.api.test_masked_events import BEHIND, OPEN, draw, settle,
 from tests.integration.api.test_plates import put_rule
 
 from kilocam.alerts.notifications.digest_mailer import DigestMailer
+from kilocam.alerts.outputs.interfaces import BEGINNING
+from kilocam.alerts.outputs.sources import EventChangeSource
 from kilocam.cameras.restream.access import RestreamAccess, StreamAddress
 from kilocam.core import DAY_US, HOUR_US, format_time
 from kilocam.core.background import in_background
 from kilocam.core.settings import StreamSettings
+from kilocam.events import ChangeCursor
 from kilocam.events.reports.digest.daily_digest import DigestService
 from kilocam.fleet.access import Problem
 from kilocam.media.codecs import VideoEncoding, encode_media
@@ -302,3 +305,40 @@ async def test_person_behind_a_mask_leaves_by_no_way(scene, subtests):
             assert scene.tells_of(got, "shown") >= control, got.text
     lifted, control = await outputs(scene, unmasked=True)
     assert scene.tells_of(lifted, "hidden") == control
+    await _check_viewer(scene)
+    await _check_withdrawals(scene)
+
+
+async def _check_viewer(scene):
+    """`test_masked_events.py` has the other things that a viewer reads."""
+    ben, beginning = await scene.api.user("Ben", role="viewer"), str(ChangeCursor.before(0))
+    followed = await ben.get("/v1/events/poll", params={"after": beginning, "wait": 0})
+    assert [scene.tells_of(Received(followed.text), e) for e in ("hidden", "shown")] == [
+        set(),
+        {"event", "colour"},
+    ]
+    people = {"camera": "gate", "class": "person", "day": format_time(T0)[:10]}
+    for client, count in ((scene.admin, 2), (ben, 1)):
+        hours = ok(await client.get("/v1/charts/hours", params=people))["hours"]
+        assert sum(each["count"] or 0 for each in hours) == count
+    for path in ("similar", "route"):
+        answer = await ben.get(f"/v1/events/{scene.hidden}/{path}")
+        assert (answer.status_code, "does not exist" in answer.text) == (404, True)
+
+
+async def _check_withdrawals(scene):
+    """Both people are dismissed, while an output runs and while another is stopped."""
+    events = scene.api.stores.events
+    running, restarted = (EventChangeSource(events, "default", ("person",)) for _ in range(2))
+    after = (await running.read(BEGINNING, 99)).after
+    for event in (scene.hidden, scene.shown):
+        ok(await scene.admin.put(f"/v1/cameras/gate/corrections/{event}", json={"dismissed": True}))
+    async with asyncio.timeout(60):
+        while len(await events.changes_and_withdrawals("default", ChangeCursor.parse(after))) < 2:
+            await asyncio.sleep(0.01)
+
+    async def sent(source):
+        return {each.id: each.body["class"] for each in (await source.read(after, 99)).items}
+
+    assert await sent(running) == {scene.shown: "person"}
+    assert await sent(restarted) == {scene.hidden: "", scene.shown: ""}

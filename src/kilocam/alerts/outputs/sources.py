@@ -1,9 +1,10 @@
 """The changes that outputs send: events, and alerts of saved searches."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from kilocam.alerts.outputs.interfaces import BEGINNING, OutgoingBatch, OutgoingEvent
+from kilocam.alerts.outputs.sent_events import SentEvents
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.core import format_time
 from kilocam.core.types.object_classes import SEEN_LABELS, UNKNOWN
@@ -66,6 +67,7 @@ class EventChangeSource:
     ) -> None:
         self._unmasked = unmasked
         self._events = events
+        self._sent = SentEvents()
         self._is_complete = is_complete
         self._with_imported = with_imported
         self._plates = plates
@@ -77,19 +79,23 @@ class EventChangeSource:
         there because of their class. Each of their later changes would withdraw them again."""
 
     async def now_at(self) -> str:
-        """The cursor after the last change."""
-        return str(await self._events.latest_cursor(self._tenant))
+        """The cursor after the last change, at which a new output begins."""
+        self._sent.begin(cursor := await self._events.latest_cursor(self._tenant))
+        return str(cursor)
 
     async def read(self, after: str, limit: int) -> OutgoingBatch:
         """Read at most `limit` changes after a cursor; those of unwanted classes are left out."""
         cursor = ChangeCursor.before(0) if after == BEGINNING else ChangeCursor.parse(after)
+        if after == BEGINNING:
+            self._sent.begin(cursor)
         withdrawn = dict.fromkeys(self._withdrawn.get(after, ()))
         items: list[OutgoingEvent] = []
         left, more = limit, True
         while left and more:
             asked = min(left, _PAGE)
             found = await self._events.changes_and_withdrawals(self._tenant, cursor, limit=asked)
-            wanted = await self._wanted(await self._apply_masks(found), withdrawn)
+            changes, masked_cameras = await self._apply_masks(found)
+            wanted = await self._wanted(changes, withdrawn)
             imported = await self._events.imported.of_events(self._tenant, wanted)
             wanted = [each for each in wanted if self._with_imported or each.id not in imported]
             events = [each for each in wanted if isinstance(each, Event)]
@@ -99,8 +105,14 @@ class EventChangeSource:
                 disclose_plate(disclose_face(e, people), known) if isinstance(e, Event) else e
                 for e in wanted
             )
-            items += [_outgoing(self._tenant, e, imported.get(e.id)) for e in shown if e]
-            cursor = found[-1].changed if found else cursor
+            before, cursor = cursor, found[-1].changed if found else cursor
+            self._sent.add(before, cursor, events)
+            for each in filter(None, shown):
+                item = _outgoing(self._tenant, each, imported.get(each.id))
+                if isinstance(each, Event) or each.camera not in masked_cameras:
+                    items.append(item)
+                else:
+                    items += _mask_withdrawal(item, was_sent=self._sent.was_sent(each))
             left, more = left - len(found), len(found) == asked
         end = after if left == limit else str(cursor)
         self._withdrawn = {
@@ -111,14 +123,21 @@ class EventChangeSource:
 
     async def _apply_masks(
         self, found: Sequence[Event | WithdrawnEvent]
-    ) -> Sequence[Event | WithdrawnEvent]:
-        """Changes are read without masks, so that the cursor passes the hidden ones."""
+    ) -> tuple[Sequence[Event | WithdrawnEvent], Collection[str]]:
+        """The changes without what masks hide, and the cameras whose masks can hide an object.
+
+        Changes are read without masks, so that the cursor passes the hidden ones.
+        """
         events = [each for each in found if isinstance(each, Event)]
         with for_output(self._tenant, unmasked=self._unmasked):
             shown = await show_to_audience(self._events.database, self._tenant, events)
+            masks = await load_masks(self._events.database) if found else {}
+        masked = {
+            camera for camera, own in masks.items() if not all(isinstance(e, str) for e in own)
+        }
         withdrawn = [each for each in found if isinstance(each, WithdrawnEvent)]
         changes: list[Event | WithdrawnEvent] = [*shown, *withdrawn]
-        return sorted(changes, key=lambda each: each.changed)
+        return sorted(changes, key=lambda each: each.changed), masked
 
     async def _wanted(
         self, found: Sequence[Event | WithdrawnEvent], withdrawn: dict[str, None]
@@ -218,6 +237,13 @@ async def mask_message(events: EventQueries, message: OutgoingEvent) -> Outgoing
     if plate:
         del shown["known_plates"]
     return replace(message, body={**message.body, **shown})
+
+
+def _mask_withdrawal(item: OutgoingEvent, *, was_sent: bool | None) -> list[OutgoingEvent]:
+    """None for an event that was never sent, and one without its class if that is unknown."""
+    if was_sent is None:
+        return [replace(item, body={**item.body, "class": ""})]
+    return [item] if was_sent else []
 
 
 def _outgoing(
