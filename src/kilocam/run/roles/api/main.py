@@ -248,6 +248,8 @@ def _config(child: RoleProcess, installation: Installation, app: WebApp) -> uvic
         ProxyMiddleware(app, installation.settings.http),
         host=str(child.config["host"]),
         port=int(str(child.config["port"])),
+        # FastAPI's start would build all lazy routes, while logins to the database time out.
+        lifespan="off",
         log_config=None,
         access_log=False,
         server_header=False,
