@@ -16,7 +16,9 @@ from kilocam.core.database.transaction import reading_through
 from kilocam.core.types.rotation import RotatedMask, RotationHistory
 from kilocam.core.types.turned_away import TurnedAway
 from kilocam.events import EnrichmentStore, EventFilter, WindowWriter
+from kilocam.events.kinds.reported_events import EventSource, ReportedEvent
 from kilocam.events.store.event_counts import load_event_counts
+from kilocam.events.store.reported_events import ReportedEventStore
 from kilocam.events.visibility.audience import for_outside, show_events
 from kilocam.events.visibility.masked_events import mask_event
 from kilocam.events.visibility.masked_tables import TABLES, MaskedTables
@@ -193,6 +195,29 @@ async def test_stored_sums_and_crowds_lack_hidden_objects(api):
     assert await read() == (2, 1, True)
     with for_outside("default"):
         assert await read() == (1, 1, False)
+
+
+async def test_any_mask_hides_what_the_camera_itself_has_seen(api):
+    ben, source = (
+        await api.user("Ben", role="viewer"),
+        EventChangeSource(api.stores.events, "default"),
+    )
+    labels = ["doorbell", "motion", "person"]
+    times = {"start_us": T0, "end_us": T0 + S}
+    reported = [
+        ReportedEvent(key=GATE, source=EventSource.CAMERA, label=e, **times) for e in labels
+    ]
+    await ReportedEventStore(api.stores.database).save(reported)
+    await settle(api)
+    corner = {"kind": "mask", "polygon": [[0.9, 0], [1, 0], [1, 0.1]]}
+    for rule, shown in (({"kind": "blur", "hides": ["plates"]}, labels), (corner, ["doorbell"])):
+        await draw(api, **rule)
+        marks = ok(await ben.get("/v1/timeline", params={"camera": "gate", **RANGE}))["items"]
+        sent = [
+            each.label for each in (await source.read(BEGINNING, 9)).items if each.camera == "gate"
+        ]
+        assert sorted(each["class"] for each in marks) == sorted(sent) == shown
+    assert len(ok(await api.admin().get("/v1/events", params={"camera": "gate"}))["items"]) == 3
 
 
 async def test_dead_letter_gets_a_later_mask(api):

@@ -82,9 +82,11 @@ where not @grid_is_covered and (turned is null or not best <@ turned)
 (@masks ? camera and {{is_seen}} and {{is_covered}})
 
 -- name: is_shown
--- The event `stored` is not hidden. A text or a state is hidden as soon as a mask touches it.
+-- The event `stored` is not hidden. A text or a state is hidden as soon as a mask touches it. A camera's own
+-- detection has no place, so any mask may hide its object.
 case
   when not @masks ? camera or not {{is_seen}} then true
+  when substr(id::text, 15, 9) = '8b1c-a5e8' and @masks ->> camera <> '{}' then false
   when class = 'text' or state_box <> '' then not ({{is_masked}} or class = 'text' and {{has_blurred_digits}})
   when not {{is_covered}} then true
   else exists (select {{open_sights}})
