@@ -49,12 +49,15 @@ async def add_rotations(
 async def rotate_rules(
     transaction: Transaction, tenant: str, camera: str, rotation: int
 ) -> Mapping[str, Mapping[str, Any]]:
-    """The definitions by name that must change when the camera is stored with `rotation`."""
+    """The data of `rule_put` for each rule that changes when the camera is stored with `rotation`.
+
+    A rule keeps the time at which it was drawn, because that tells which view a mask fits.
+    """
     if not (rows := await transaction.fetch(_SQL["rules"], tenant, camera)):
         return {}
     degrees = rotation - (await load_rotation_history(transaction, tenant, camera)).present
     return {
-        row["name"]: turned
+        row["name"]: {"definition": turned, "drawn_us": row["updated_us"]}
         for row in rows
         if (turned := rotate_rule(row["definition"], degrees)) != row["definition"]
     }

@@ -70,9 +70,7 @@ async def append_event(
         camera, rotation = aggregate.partition("/")[2], data.get("options", {}).get("rotation", 0)
         for name, rule in (await rotate_rules(transaction, tenant, camera, rotation)).items():
             turned = f"rule/{camera}/{name}"
-            await append_event(
-                transaction, tenant, turned, RULE_PUT, {"definition": rule}, actor=actor
-            )
+            await append_event(transaction, tenant, turned, RULE_PUT, rule, actor=actor)
     if version is None:
         version = 1 + await transaction.fetchval(_SQL["last_version"], tenant, aggregate)
     try:
@@ -135,7 +133,7 @@ async def update_projections(transaction: Transaction, event: FleetEvent) -> Non
                 name,
                 data["definition"],
                 event.version,
-                event.at_us,
+                data.get("drawn_us", event.at_us),
             )
         case "rule_removed":
             camera, _, name = object_id.partition("/")

@@ -11,6 +11,7 @@ from kilocam.core import MINUTE_US, Span, format_time, parse_time
 from kilocam.core.types.api_model import ApiModel, RangeIn, SpanOut
 from kilocam.core.types.camera_rules import Redactions, touches_mask
 from kilocam.core.types.geometry import Box
+from kilocam.core.types.rotation import masks_at
 from kilocam.core.types.turned_away import masks_during
 from kilocam.events.kinds.analysed_pictures import AnalysedPicture, JudgedBox, Verdict
 from kilocam.events.kinds.analysis_results import SkipReason
@@ -124,7 +125,8 @@ def redact_details(details: AnalysisDetailsOut, hidden: Redactions) -> AnalysisD
 
     def is_shown(box: Sequence[float], at: str) -> bool:
         x, y, width, height = box
-        return not touches_mask((x, y, width, height), masks_during(hidden, parse_time(at)))
+        at_us = parse_time(at)
+        return not touches_mask((x, y, width, height), masks_at(masks_during(hidden, at_us), at_us))
 
     def redact_picture(picture: AnalysedPictureOut) -> AnalysedPictureOut:
         motion = [each for each in picture.motion if is_shown(each, picture.at)]

@@ -13,6 +13,7 @@ from kilocam.core import Span, format_time
 from kilocam.core.languages import translate
 from kilocam.core.types.api_model import ApiModel, Moment, RangeIn, SpanOut
 from kilocam.core.types.camera_rules import touches_mask
+from kilocam.core.types.rotation import masks_at
 from kilocam.core.types.turned_away import drawn_masks, is_turned_away
 from kilocam.events import EventFilter
 from kilocam.events.public_event import EventOut, event_out
@@ -186,7 +187,7 @@ class TimelineEndpoints(EndpointSet):
         check_range(given.start, given.end, MAX_FOOTAGE_US)
         area = check_picture_part(given.part)
         key, view = await self._cameras.view(caller, given.id)
-        if touches_mask(area, drawn_masks(view.hidden)):
+        if touches_mask(area, masks_at(drawn_masks(view.hidden), given.start)):
             text = translate("the box touches a hidden part of the picture: draw it beside that")
             raise Problem(403, "forbidden", text)
         span = Span(start_us=given.start, end_us=given.end)

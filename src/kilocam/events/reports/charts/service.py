@@ -16,6 +16,7 @@ from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import overlaps
 from kilocam.core.types.object_classes import CAMERA_GROUPS, SEEN_LABELS
+from kilocam.core.types.rotation import masks_at
 from kilocam.core.types.turned_away import drawn_masks
 from kilocam.events import EventQueries, stored_labels
 from kilocam.events.backfill.disabled_classes import SPAN_US
@@ -150,6 +151,7 @@ class ChartService:
                 MAX_TRACKS,
                 MAX_TRACK_POINTS,
             )
+        hidden = masks_at(hidden, bounds[0])
         return HeatMap(
             cells=await asyncio.to_thread(_count_tracks, [row["feet"] for row in rows], hidden),
             tracks=rows[0]["total"] if rows else 0,
