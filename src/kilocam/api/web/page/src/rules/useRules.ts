@@ -3,6 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import { api, iso } from "../api";
 import { CountList } from "../operations";
 import { Kind, Point, Rule, hasHits } from "./kinds";
+import { isTurnedSince } from "./turnedSince";
 import { midnight } from "../format";
 import { useLoad } from "../ui/useLoad";
 
@@ -38,7 +39,9 @@ export function useRules(id: string, { at, isLive, goLive }: ShownPicture): Rule
     return api("count_hits", { id, from: iso(midnight(Date.now())), to: iso(Date.now()) });
   }, [data]).data;
   const fitPicture = !data?.rotated || at === undefined || at >= Date.parse(data.rotated);
-  const needsLive = !!draft && !fitPicture && !isLive;
+  const masksFootage = draft?.kind === "mask" && !isLive && at !== undefined;
+  const turns = useLoad(async () => (masksFootage ? (await api("list_turned_away", { id })).items : []), [id, masksFootage]);
+  const needsLive = !!draft && !isLive && (!fitPicture || (masksFootage && isTurnedSince(turns.data ?? [], at!)));
   useEffect(() => void (needsLive && goLive()), [needsLive]);
   return { rules, counts, isLoaded: !!data, fitPicture, draft, draw, reload };
 }
