@@ -52,11 +52,13 @@ async def test_old_crossings_follow_a_swap_of_in_and_out(api):
     await put_rule(api, GATE, "door", kind="line", line=[[0.5, 1], [0.5, 0]])
     await store_walks(api.stores.database, GATE, at(8), [EAST, EAST, WEST])
     inward = []
-    for line in ([[0.5, 0], [0.5, 1]], [[0.5, 0], [0.6, 1]], [[0.4, 1], [0.5, 0]]):
+    swapped, moved, swapped_back = [[0.5, 0], [0.5, 1]], [[0.5, 0], [0.6, 1]], [[0.4, 1], [0.5, 0]]
+    drawn_anew = [[0.2, 0.4], [0.8, 0.6]]  # 100 degrees from the one before
+    for line in (swapped, moved, swapped_back, drawn_anew):
         await put_rule(api, GATE, "door", kind="line", line=line)
         parts = (await hours(api.admin(), camera="gate", line="door"))[8]["parts"]
         inward.append((parts["left_to_right"], parts["right_to_left"]))
-    assert inward == [(1, 2), (1, 2), (2, 1)]
+    assert inward == [(1, 2), (1, 2), (2, 1), (2, 1)]
 
 
 async def test_review_and_the_digest_deny_nothing_of_skipped_footage(api):

@@ -1,5 +1,6 @@
 """Keeps the stored crossings of a line right when its sides "in" and "out" are swapped."""
 
+import math
 from collections.abc import Mapping
 from typing import Any
 
@@ -11,6 +12,8 @@ from kilocam.events.columns import load_event_queries
 
 _SQL = load_queries("kilocam.events.rules")
 _EVENT_SQL = load_event_queries()
+_OPPOSITE_COSINE = -0.9
+"""About 155 degrees. A line that is turned less was drawn anew, and its old counts stay."""
 
 
 async def follow_line_direction(
@@ -33,6 +36,6 @@ async def follow_line_direction(
 
 
 def _are_opposed(one: Line, other: Line) -> bool:
-    """Whether they are over 90 degrees apart: a line can be moved and swapped at once."""
-    ways = ([b - a for a, b in zip(e.first, e.second, strict=True)] for e in (one, other))
-    return sum(a * b for a, b in zip(*ways, strict=True)) < 0
+    """Whether they are nearly opposite: a line can be moved a little and swapped at once."""
+    old, new = ([b - a for a, b in zip(e.first, e.second, strict=True)] for e in (one, other))
+    return math.sumprod(old, new) < _OPPOSITE_COSINE * math.hypot(*old) * math.hypot(*new)
