@@ -66,15 +66,16 @@ class EventFaceStore:
             )
 
     async def withdraw_name(
-        self, key: CameraKey, event_id: str, face: str, *, boxes: Sequence[Box]
+        self, key: CameraKey, event_id: str, face: str, *, named: str, boxes: Sequence[Box]
     ) -> bool:
         """Replace the name of an event that has turned out to show somebody else too.
 
-        Returns False if it has no name any more; raises as `load_face`.
+        Returns False if it no longer has the person `named`, as after a correction.
+        Raises as `load_face`.
         """
         async with storage_transaction(self._database, key.tenant) as transaction:
             return await _save(
-                transaction, key, event_id, face, "", is_news=True, boxes=boxes, only=[FACE_KNOWN]
+                transaction, key, event_id, face, "", is_news=True, boxes=boxes, named=named
             )
 
     async def name_event(self, key: CameraKey, event_id: str, person_id: str) -> None:
@@ -120,15 +121,15 @@ async def _save(
     *,
     is_news: bool,
     boxes: Sequence[Box] = (),
-    only: Sequence[str] = (),
+    named: str | None = None,
 ) -> bool:
-    """`only` are the faces that may be replaced, in place of those before `face` in the order."""
+    """With `named`, it replaces only the name of that person, against the order of faces."""
     if face == FACE_KNOWN and not await hold_people(transaction, key.tenant, [person_id]):
         return False
     await transaction.execute(_EVENT_SQL["hold"], key.tenant, [key.partition])
-    replaced = list(only or (_ORDER[: _ORDER.index(face)] if is_news else _ORDER))
+    replaced = list(_ORDER[: _ORDER.index(face)] if is_news and named is None else _ORDER)
     at = (key.tenant, event_id, earliest_row_us([event_id]))
-    values = (face, person_id, replaced, is_news, format_boxes(boxes))
+    values = (face, person_id, replaced, is_news, format_boxes(boxes), named)
     row = await transaction.fetchrow(_SQL["save_face"], *at, *values)
     if row is not None and is_news:
         await publish_changes(transaction, key.tenant, [{**row, "face": ""}], [row])

@@ -9,11 +9,12 @@ select face from event where tenant = $1 and id = $2::text::uuid and class = 'pe
 
 -- name: save_face
 -- Saves the face of a person's event that has one of the faces $6, in its contributions too. Only
--- news ($7) move it in the order of changes. Returns the event.
+-- news ($7) move it in the order of changes. With $9 it must name that person. Returns the event.
 with saved as (
   update event set face = $4, person_id = $5, read_boxes = trim(read_boxes || ' ' || $8),
     changed = case when $7 then pg_current_xact_id()::text::bigint + changes_ahead() else changed end
   where tenant = $1 and id = $2::text::uuid and class = 'person' and face = any($6::text[])
+    and ($9::text is null or person_id = $9)
     and start >= coalesce($3, '-infinity'::timestamptz)
   returning {{event_content}}
 ), parts as (

@@ -285,9 +285,10 @@ async def test_removal_leaves_the_name_in_no_table(api, monkeypatch):
 async def test_name_is_withdrawn_from_an_event_that_shows_two_people(api):
     anna, event = await know_anna(api), await api.see()
     store = EventFaceStore(api.stores.database)
-    assert not await store.withdraw_name(GATE, event, "stranger", boxes=())
-    assert await store.save_face(GATE, event, "known", anna)
-    assert await store.withdraw_name(GATE, event, "stranger", boxes=())
+    assert not await store.withdraw_name(GATE, event, "stranger", named=anna, boxes=())
+    await store.name_event(GATE, event, anna)  # a user corrects the name that analysis gave
+    assert not await store.withdraw_name(GATE, event, "stranger", named="another", boxes=())
+    assert await store.withdraw_name(GATE, event, "stranger", named=anna, boxes=())
     stored = await api.stores.events.event("default", event)
     assert (stored.face, stored.person_id) == ("stranger", "")
 

@@ -70,9 +70,9 @@ class FaceStorage(Protocol):
         """False if the event or the person is gone, or the event has this result or a better."""
 
     async def withdraw_name(
-        self, key: CameraKey, event_id: str, face: str, *, boxes: Sequence[Box]
+        self, key: CameraKey, event_id: str, face: str, *, named: str, boxes: Sequence[Box]
     ) -> bool:
-        """Give a named event another `face`; False if it has no name any more."""
+        """Give an event another `face`; False if it no longer has the person `named`."""
 
     async def load_gallery(self, tenant: str) -> FaceGallery:
         """All enrolled people, or an error: one who is left out would be a stranger."""
@@ -264,8 +264,8 @@ class FaceService(EnrichmentService[FaceVote]):
     async def _save(self, vote: FaceVote, verdict: FaceVerdict) -> None:
         values, boxes = (vote.key, vote.event_id, verdict.face), vote.boxes_for(verdict)
         save = (
-            partial(self.storage.withdraw_name, *values, boxes=boxes)
-            if vote.stored == FACE_KNOWN
+            partial(self.storage.withdraw_name, *values, named=vote.named.person_id, boxes=boxes)
+            if vote.named
             else partial(self.storage.save_face, *values, verdict.person_id, boxes=boxes)
         )
         if await self.store("storing a face", save):

@@ -42,7 +42,7 @@ class FaceVote:
     waiting: list[TimedBox] = field(default_factory=list)
     """The best first."""
     task_count: int = 0
-    _named: FaceVerdict | None = None
+    named: FaceVerdict | None = None
     """The name that this vote has stored, until it takes it back."""
     _has_met: bool = False
     """Since a name or `stranger` was stored, the tracker may have swapped it with somebody."""
@@ -62,15 +62,15 @@ class FaceVote:
     def meet(self) -> None:
         """Note that the person's box overlaps that of another person."""
         self._has_met |= self.stored in (FACE_KNOWN, FACE_STRANGER)
-        if self._named:
+        if self.named:
             self._votes.clear()
             self._checks_left, self._next_us = _CHECKS_AFTER_MEETING, 0
 
     def note_stored(self, verdict: FaceVerdict) -> None:
         """Note the event's new `face`."""
         self._is_mixed = self.stored == FACE_KNOWN
-        self.stored, self._named = verdict.face, verdict if verdict.face == FACE_KNOWN else None
-        if self._named or self._is_mixed:
+        self.stored, self.named = verdict.face, verdict if verdict.face == FACE_KNOWN else None
+        if self.named or self._is_mixed:
             self.waiting = []
 
     def offer(self, boxes: Iterable[TimedBox], now_us: int) -> None:
@@ -88,7 +88,7 @@ class FaceVote:
         """Note that these pictures were tried."""
         self._next_us = now_us + _PAUSES_S[min(self.task_count, len(_PAUSES_S) - 1)] * SECOND_US
         self.task_count += 1
-        is_confirmed = self._named is not None and self._agreement() == self._named
+        is_confirmed = self.named is not None and self._agreement() == self.named
         self._checks_left = 0 if is_confirmed else max(0, self._checks_left - 1)
         self._height = max(self._height, *(each.box[3] for each in boxes))
         self._tried_us.extend(each.at_us for each in boxes)
@@ -114,13 +114,13 @@ class FaceVote:
     def forget_votes(self) -> None:
         """Begin again, because the verdict was refused: its person may have been removed."""
         self._votes.clear()
-        self.stored = self._named = None
+        self.stored = self.named = None
 
     def news(self, now_us: int) -> FaceVerdict | None:
         """The verdict, if it is yet to be stored."""
         verdict = self._agreement()
         if verdict and self._has_met:  # a wrong name is worse than none
-            if self._named in (None, verdict):
+            if self.named in (None, verdict):
                 return None
             return verdict if verdict == STRANGER else NOT_SEEN
         if verdict:
