@@ -18,14 +18,23 @@ class AccessRevoker:
     tokens: TokenStore
     sessions: SessionManager
 
-    async def revoke_made_by(self, tenant: str, user_id: str, *, actor: str) -> None:
-        """Revoke the tokens and invitations of a user, and those that were made with the tokens."""
+    async def revoke_made_by(
+        self, tenant: str, user_id: str, *, actor: str, was_admin: bool
+    ) -> None:
+        """Revoke the tokens and invitations of a user, and those that were made with the tokens.
+
+        An invitation that does not name its maker may be that of any administrator.
+        """
         subject, revoker = f"user/{user_id}", TokenRevoker(self.tokens, self.sessions)
         tokens = await self.tokens.list_made_by(tenant, subject)
         for token in (each for each in tokens if each.revoked_us is None):
             with suppress(FleetConflict):  # revoked meanwhile
                 await revoker.revoke(tenant, token.id, actor=actor)
-        makers = {subject, *(token_subject(each.id) for each in tokens)}
+        makers = {
+            subject,
+            *(token_subject(each.id) for each in tokens),
+            *([""] if was_admin else []),
+        }
 
         def withdraw(user: User) -> User:
             if user.invited_by not in makers:  # invited again meanwhile

@@ -207,7 +207,10 @@ class UserDirectory:
         if (principal := self.principal(DEFAULT_TENANT, id_)) is not None:
             return principal
         if not self._has_administrator():
-            raise Forbidden("Kilocam is not set up yet: ask an administrator of Home Assistant")
+            raise Forbidden(
+                "Kilocam is not set up yet: ask an administrator of Home Assistant to open it. If "
+                "you are one, update the Supervisor"
+            )
         raise Forbidden(
             "you have no cameras yet: ask an administrator of Kilocam to choose them in "
             "Settings → Users"

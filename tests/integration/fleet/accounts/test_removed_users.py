@@ -22,22 +22,33 @@ async def invite(maker, name):
     return {"invitation": made["link"].rpartition("/")[2]}
 
 
-@pytest.mark.parametrize("is_removed", [True, False])
-async def test_tokens_and_invitations_end_with_their_maker(api, is_removed):
+@pytest.mark.parametrize("change", [None, {"enabled": False}, {"role": "viewer"}])
+async def test_tokens_and_invitations_end_with_their_maker(api, change):
     admin, ann = api.admin(), await api.user("Ann", role="admin")
     own = await make_token(api, ann, "own")
     second, other = await make_token(api, own, "second"), await make_token(api, admin, "other")
     *ending, staying = await invite(ann, "A"), await invite(second, "B"), await invite(other, "C")
     assert [e["name"] for e in ok(await admin.get(f"{ANN}/tokens"))["items"]] == ["own", "second"]
 
-    ok(await (admin.delete(ANN) if is_removed else admin.patch(ANN, json={"enabled": False})))
-    for client in (ann, own, second):
+    ok(await (admin.patch(ANN, json=change) if change else admin.delete(ANN)))
+    assert not (await ann.get("/v1/users")).is_success
+    for client in (own, second):
         assert (await client.get("/v1/cameras")).status_code == 401
     for invitation in ending:
         answer = await api.client().post("/v1/session/invitation", json=invitation)
         assert answer.status_code == 401
     ok(await other.get("/v1/cameras"))
     ok(await api.client().post("/v1/session/invitation", json=staying))
+
+
+async def test_invitation_of_an_unknown_maker_ends_with_any_administrator(api):
+    admin, invitation = api.admin(), await invite(api.admin(), "Old")
+    await api.stores.users.change("default", user_id("Old"), lambda e: e.replace(invited_by=""))
+    for name, role, status in (("Ben", "viewer", 200), ("Ann", "admin", 401)):
+        await api.user(name, role=role)
+        ok(await admin.delete(f"/v1/users/{user_id(name)}"))
+        answer = await api.client().post("/v1/session/invitation", json=invitation)
+        assert answer.status_code == status
 
 
 async def test_namesake_of_a_removed_user_is_another_user(api):

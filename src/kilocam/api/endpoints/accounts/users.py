@@ -204,14 +204,18 @@ class UserEndpoints(EndpointSet):
                 raise InvalidField("role", "the provider's groups decide this: change them there")
             return changed if user.kind == "ingress" else _check_permissions(changed)
 
+        before = self.users.users(caller.tenant).get(given.id)
         user = await self.users.change(caller.tenant, given.id, edit)
-        if not given.enabled:
-            await self.revoker.revoke_made_by(caller.tenant, given.id, actor=caller.actor)
+        if not given.enabled or ("role" in changes and user.role != "admin"):
+            was_admin = (before or user).role == "admin"
+            await self.revoker.revoke_made_by(
+                caller.tenant, given.id, actor=caller.actor, was_admin=was_admin
+            )
         return user_out(user)
 
     @endpoint(
         name="list_user_tokens",
-        summary="List the tokens that end when a user is disabled or removed.",
+        summary="List the tokens that end when a user is demoted, disabled or removed.",
         method="GET",
         path="/v1/users/{id}/tokens",
         needs=Role.ADMIN,
@@ -237,8 +241,8 @@ class UserEndpoints(EndpointSet):
     async def remove_user(self, tenant: str, id_: str, *, actor: str) -> User:
         """The user is disabled first and deleted last, so a second call completes a broken one."""
         subject = f"user/{id_}"
-        await self.users.change(tenant, id_, lambda user: user.replace(enabled=False))
-        await self.revoker.revoke_made_by(tenant, id_, actor=actor)
+        user = await self.users.change(tenant, id_, lambda user: user.replace(enabled=False))
+        await self.revoker.revoke_made_by(tenant, id_, actor=actor, was_admin=user.role == "admin")
         await self.cases.remove_links(tenant, subject)
         for watch in (await self.rules.load(tenant)).all:
             if watch.condition.owner == subject:

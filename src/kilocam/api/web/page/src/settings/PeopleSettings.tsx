@@ -138,7 +138,10 @@ function UserForm({ kind, user, reload }: { kind: string; user?: UserOut; reload
     const permissions = kind === "oidc" ? {} : { role: (role || null) as UserOut["role"], grants };
     if (user) {
       const { id, role, grants, enabled } = user;
-      if (enabled && !text("enabled") && !(await confirmEnd(id, t("Disable {0}?", user.name), false))) return;
+      const disables = enabled && !text("enabled");
+      const demotes = "role" in permissions && permissions.role !== "admin";
+      const question = disables ? t("Disable {0}?", user.name) : t("Change {0}", user.name);
+      if ((disables || demotes) && !(await confirmEnd(id, question, false))) return;
       await api("change_user", { id, enabled: !!text("enabled"), ...permissions });
       announce(t("Change saved"), () => api("change_user", { id, role, grants, enabled }).then(reload));
     } else
