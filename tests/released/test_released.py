@@ -1,6 +1,7 @@
 """Programs, settings and stored data of earlier releases keep working."""
 
 import json
+from pathlib import Path
 
 import pytest
 from tests.released.stored import describe, describe_access, describe_additions, describe_settings
@@ -25,19 +26,29 @@ def code_surface():
     return {}
 
 
-ANNOUNCED_KINDS = {
-    "=import_footage", "=analyse_import", "=shift_imported_footage", "=erase_footage",
-    "=state_history",
+ANNOUNCED = {
+    "look_again": ("import_footage", "analyse_import", "shift_imported_footage", "erase_footage",
+                   "state_history"),
+    "folders": ("backup",),
 }  # fmt: skip
-"""Of operations. The changelog tells programs to accept them; releases showed other kinds."""
+"""New values of answers that programs are told to accept, by an old value of their enumeration."""
 
 
-def without_announced_kinds(value):
+def without_announced(value):
     if isinstance(value, dict):
-        return {name: without_announced_kinds(each) for name, each in value.items()}
-    if isinstance(value, list) and "=look_again" in value:
-        return [each for each in value if each not in ANNOUNCED_KINDS]
+        return {name: without_announced(each) for name, each in value.items()}
+    if isinstance(value, list):
+        new = [f"={name}" for old in ANNOUNCED if f"={old}" in value for name in ANNOUNCED[old]]
+        return [each for each in value if each not in new]
     return value
+
+
+def test_changelog_names_each_announced_value():
+    root = Path(__file__).parents[2]
+    text = "".join(
+        e.read_text() for e in (root / "CHANGELOG.md", *root.glob("changes/*.upgrade.md"))
+    )
+    assert [name for names in ANNOUNCED.values() for name in names if f"`{name}`" not in text] == []
 
 
 def test_nothing_public_disappears_or_changes_its_type(release, server, code_surface):
@@ -46,7 +57,7 @@ def test_nothing_public_disappears_or_changes_its_type(release, server, code_sur
         code_surface.update(describe_code(server))
     metrics = [name for each in surfaces for name in each["metrics"]]
     present = code_surface | describe_processes(server, metrics)
-    present = without_announced_kinds(present)
+    present = without_announced(present)
     assert [loss for each in surfaces for loss in losses(each, present)] == []
 
 
