@@ -4,6 +4,7 @@ import json
 import shutil
 from dataclasses import replace
 from pathlib import Path
+from uuid import UUID
 
 import pytest
 from click.testing import CliRunner
@@ -22,17 +23,20 @@ from kilocam.run.installation.erasure_mirror import ErasureMirror
 from kilocam.run.installation.installation import Installation
 
 REMOVAL = Removal(id="1", tenant="default", kind="person", subject="ann")
+S = 1_000_000
 NOT_FOUND = "no list of later erasures"
 
 
 class Machine:
     """An installation whose database is elsewhere, and is left out."""
 
-    def __init__(self, folder: Path, footage: Path | None = None) -> None:
+    def __init__(self, folder: Path, footage: Path | None = None, more: str = "") -> None:
         folder.mkdir()
         self.config = folder / "kilocam.toml"
         storage = f'[storage]\npath = "{footage}"\n' if footage else ""
-        self.config.write_text(f'[database]\nurl = "postgresql://u:p@db.invalid/k"\n{storage}')
+        self.config.write_text(
+            f'[database]\nurl = "postgresql://u:p@db.invalid/k"\n{storage}{more}'
+        )
         self.home = Installation.load(folder / "data", load_settings(self.config))
 
     def start(self) -> Machine:
@@ -160,3 +164,46 @@ def test_move_deletes_restored_originals_only_if_its_copy_exists(tmp_path, has_c
         (here.home.data.footage / f"{10**15 + 1}_import_60_{times}.kcw").touch()
     here.run(restore, tmp_path / "nas", "--replace")
     assert here.home.erasures.current().erasures == (moved,) * has_copy
+
+
+def test_missing_footage_keeps_the_old_backups_and_an_unmounted_disk_fails(tmp_path):
+    here, place = Machine(tmp_path / "here", tmp_path / "disk").start(), tmp_path / "nas"
+    here.run(backup, place, "--keep", "1", "--footage")
+    shutil.rmtree(tmp_path / "disk")
+    assert "only copy" in here.run(backup, place, "--keep", "1", "--footage")
+    marks = json.loads((file := here.home.data.storage_marks).read_text())
+    file.write_text(json.dumps({path: {**e, "mount": path} for path, e in marks.items()}))
+    with pytest.raises(KilocamError, match="not mounted"):
+        here.run(backup, place, "--keep", "1", "--footage")
+    assert numbers(place) == [1, 2]
+
+
+def shifted(number: int, start_s: int, by_s: int):
+    """The move of ten seconds of a film."""
+    move = FootageMove(target="gate", by_us=by_s * S, before_us=10**15 + number)
+    return replace(erased(start_s, start_s + 10), id=f"move/{number}", move=move)
+
+
+def erased(start_s: int, end_s: int):
+    return replace(ERASURE, camera="gate", start_us=start_s * S, end_us=end_s * S)
+
+
+def test_erasure_after_lost_moves_reaches_the_restored_originals(tmp_path):
+    here = Machine(tmp_path / "here").start()
+    here.run(backup, tmp_path / "nas", "--keep", "1")
+    here.erase(shifted(1, 100, 100), shifted(2, 200, 100), erased(308, 320))
+    (there := Machine(tmp_path / "there")).run(restore, tmp_path / "nas")
+    known = there.home.erasures.current().erasures
+    assert [(e.start_us / S, e.end_us / S) for e in known] == [(308, 320), (208, 210), (108, 110)]
+    assert len({UUID(each.id) for each in known[1:]}) == 2
+
+
+@pytest.mark.parametrize("has_originals", [True, False])
+def test_move_counts_with_an_object_store_unless_the_backup_has_originals(tmp_path, has_originals):
+    here = Machine(tmp_path / "here", more=f'[storage]\ncold = "file://{tmp_path}/store"\n').start()
+    (original := here.home.data.footage / f"{10**15}_import_60_{100 * S}_{110 * S}.kcw").touch()
+    here.run(backup, tmp_path / "nas", "--keep", "1", *["--footage"] * has_originals)
+    original.unlink()
+    here.erase(moved := shifted(1, 100, 100))
+    here.run(restore, tmp_path / "nas", "--replace")
+    assert (moved in here.home.erasures.current().erasures) != has_originals

@@ -1,10 +1,11 @@
 """Finds what was erased and removed after a backup, so that its restore brings none of it back."""
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
+from uuid import NAMESPACE_OID, uuid5
 
 from kilocam.cli.backup.contents import Backup
 from kilocam.core import ConfigError, format_time
@@ -69,7 +70,8 @@ class LaterErasures:
 def find_later_erasures(installation: Installation, backup: Backup) -> LaterErasures:
     """Look in the data directory, beside the backup, and beside the footage."""
     keys, data = backup.folder / "keys.json", installation.data
-    beside, footage = backup.folder.resolve().parent, _footage_paths(installation, backup)
+    saved = replace(installation, data=DataDir(backup.folder / "data")).with_stored_settings()
+    beside, footage = backup.folder.resolve().parent, _footage_paths(installation, saved, backup)
     files = [mirror_file(each, keys) for each in (beside, *footage, data.root)]
     lists = {file: found for file in files if (found := read_erasures(file)) is not None}
     known = read_erasures(DataDir(backup.folder / "data").erasures) or ErasedTimes()
@@ -81,9 +83,12 @@ def find_later_erasures(installation: Installation, backup: Backup) -> LaterEras
         lists[data.erasures] = own or ErasedTimes()
     for each in lists.values():
         joined |= each
+    later = joined.erasures[len(known.erasures) :]
+    has_store = bool(installation.settings.storage.cold or saved.settings.storage.cold)
+    lost = _find_lost_moves(later, footage, backup, has_store=has_store)
     return LaterErasures(
         known=known,
-        erasures=_without_lost_moves(joined.erasures[len(known.erasures) :], footage),
+        erasures=_undo_moves(later, lost),
         removals=joined.removals[len(known.removals) :],
         places=[*dict.fromkeys(file.parent for file in lists)],
         wanted=files[0],
@@ -96,24 +101,52 @@ def _is_same_installation(own_keys: Path, backup_keys: Path) -> bool:
     return False
 
 
-def _footage_paths(installation: Installation, backup: Backup) -> list[Path]:
+def _footage_paths(installation: Installation, saved: Installation, backup: Backup) -> list[Path]:
     """Those of the settings, those of the backup's web UI, and those that its machine had."""
-    saved = replace(installation, data=DataDir(backup.folder / "data")).with_stored_settings()
     chosen = [each for each in saved.footage if each != saved.data.footage]
     paths = *installation.footage, *chosen, *backup.footage_paths
     return [*dict.fromkeys(each.absolute() for each in paths)]
 
 
-def _without_lost_moves(erasures: Sequence[Erasure], footage: Sequence[Path]) -> list[Erasure]:
-    """A move deletes the originals. So it counts only if its copy is there, or has moved on."""
+def _find_lost_moves(
+    erasures: Sequence[Erasure], footage: Sequence[Path], backup: Backup, *, has_store: bool
+) -> list[Erasure]:
+    """A move deletes the originals. So it is lost unless its copy is there; newest first.
+
+    An object store has followed the move already. Then only originals in the backup need care.
+    """
     moves = sorted(((e.move, e) for e in erasures if e.move), key=lambda pair: -pair[0].before_us)
-    names = [name for path in (footage if moves else ()) for name in list_names(path)]
-    copies = [(e.created_us, e.first_us, e.last_us) for e in names if e.is_from_video]
-    lost = set()
+    if not moves:
+        return []
+    copies, originals = _imported_files(footage), _imported_files(backup.folder.glob("footage/*"))
+    lost = []
     for move, each in moves:
         start_us, end_us = each.start_us + move.by_us, each.end_us + move.by_us
-        if any(at >= move.before_us and a < end_us and b > start_us for at, a, b in copies):
-            copies.append((move.before_us - 1, each.start_us, each.end_us))
+        has_copy = any(at >= move.before_us and a < end_us and b > start_us for at, a, b in copies)
+        is_backed_up = any(
+            at < move.before_us and a < each.end_us and b > each.start_us for at, a, b in originals
+        )
+        if has_copy or (has_store and not is_backed_up):
+            copies.append((move.before_us - 1, each.start_us, each.end_us))  # of an earlier move
         else:
-            lost.add(each)
-    return [each for each in erasures if each not in lost]
+            lost.append(each)
+    return lost
+
+
+def _imported_files(paths: Iterable[Path]) -> list[tuple[int, int, int]]:
+    """The creation, the first moment and the last moment of each."""
+    names = (name for path in paths for name in list_names(path) if name.is_from_video)
+    return [(each.created_us, each.first_us, each.last_us) for each in names]
+
+
+def _undo_moves(erasures: Sequence[Erasure], lost: Sequence[Erasure]) -> list[Erasure]:
+    """Without the `lost` moves, newest first. What was erased at a new time goes at the old too."""
+    kept = [each for each in erasures if each not in lost]
+    for move, moved in ((each.move, each) for each in lost if each.move):
+        for each in [e for e in kept if not e.move and e.streams[0] == (moved.tenant, move.target)]:
+            start_us = max(moved.start_us, each.start_us - move.by_us)
+            end_us = min(moved.end_us, each.end_us - move.by_us)
+            if start_us < end_us:
+                id_ = str(uuid5(NAMESPACE_OID, f"{moved.id}/{each.id}"))
+                kept.append(replace(moved, id=id_, start_us=start_us, end_us=end_us, move=None))
+    return kept

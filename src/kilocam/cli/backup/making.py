@@ -15,6 +15,8 @@ from kilocam.cli.database_backup import MOVE_WAIT_S, back_up_databases
 from kilocam.core import ConfigError, KilocamError
 from kilocam.core.database import HOME, DatabaseError
 from kilocam.recording.evidence import copy_clips
+from kilocam.recording.log import DiskIdentities
+from kilocam.recording.log.missing_footage import MissingFootage, find_missing
 from kilocam.run.engines.postgres_backup import running_database
 from kilocam.run.installation.backup_state import STATE_FILE
 from kilocam.run.installation.installation import Installation
@@ -61,6 +63,9 @@ def make_backup(
     try:
         folder.mkdir(parents=True, exist_ok=True)
         folder.chmod(0o700)
+        for each in find_missing_footage(installation) if footage else ():
+            if each.away:
+                raise KilocamError(f"no backup was made: {each.away}")
         dumps = {}
         if own_database or postgres is not None:
             with _running(installation) as wait_s:
@@ -94,6 +99,11 @@ def check_source(installation: Installation, folder: Path) -> None:
         raise ConfigError(f"backup {folder} is in the data directory: choose another place")
     if not installation.key_file.exists():
         raise ConfigError(f"key file {installation.key_file} is missing: name it in the settings")
+
+
+def find_missing_footage(installation: Installation) -> list[MissingFootage]:
+    """What the storage paths lack, and so a new backup too; raises `OSError`."""
+    return find_missing(installation.footage, DiskIdentities(installation.data.storage_marks))
 
 
 def _was_without_database(installation: Installation) -> bool:

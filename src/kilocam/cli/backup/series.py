@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Protocol
 
 from kilocam.cli.backup.contents import ABOUT, Backup, read_backup
-from kilocam.cli.backup.making import check_source
+from kilocam.cli.backup.making import check_source, find_missing_footage
 from kilocam.core import ConfigError, KilocamError
 from kilocam.core.files import file_lock, sync_directory
 from kilocam.recording.log.disk_identity import mount_point
@@ -53,7 +53,10 @@ def extend_series(
         with file_lock(installation.data.root / "backup.lock"):
             made = _add(installation, place, make)
             add_place(installation, place, say)
-            _prune(made, keep, say)
+            if made.footage_bytes is not None and (lost := find_missing_footage(installation)):
+                say(f"no old backup is deleted, as it may have the only copy: {lost[0].describe()}")
+            else:
+                _prune(made, keep, say)
     except (KilocamError, OSError) as error:
         text = str(error)
         if isinstance(error, OSError):
