@@ -128,6 +128,9 @@ def _examine(path: Path, identities: DiskIdentities, *, completes: bool) -> Miss
     entries, files = _entered(path), set(read_directory(path))
     if completes:
         _add_entries(path, files - entries)
+        for name in filter(None, map(parse_name, entries - files)):
+            if not name.sealed and _is_sealed_in(files, name):  # as after a crash while sealing
+                remove_entry(path / str(name))
     return MissingFootage(
         path=path,
         vanished_us=identities.vanished_us(path),

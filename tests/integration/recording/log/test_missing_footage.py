@@ -16,7 +16,7 @@ from kilocam.core import format_time
 from kilocam.recording.log import DiskIdentities, LogOptions, LogWriter, log_files
 from kilocam.recording.log.disk import Disk
 from kilocam.recording.log.folder_trial import try_folder
-from kilocam.recording.log.inventory import INVENTORY_FOLDER
+from kilocam.recording.log.inventory import INVENTORY_FOLDER, add_entry
 from kilocam.recording.log.maintain.retention import Retention
 from kilocam.recording.log.missing_footage import InventoryCheck, find_missing
 
@@ -92,6 +92,14 @@ def test_file_on_another_storage_path_is_not_missed(site: Site) -> None:
     (other := site.data / "other").mkdir()
     site.files[0].rename(other / site.files[0].name)
     assert not find_missing([site.path, other], site.identities)
+
+
+def test_entry_that_a_crash_left_while_sealing_is_no_loss_later(site: Site) -> None:
+    sealed = site.files[0]
+    add_entry(sealed.with_name(sealed.name.rsplit("_", 2)[0] + ".kcw.open"))
+    assert not InventoryCheck([site.path], site.identities).run()
+    Disk().unlink(sealed)
+    assert not site.missing()
 
 
 def test_footage_without_an_inventory_is_entered(site: Site) -> None:

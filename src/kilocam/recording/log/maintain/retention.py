@@ -11,6 +11,7 @@ import errno
 import logging
 import os
 import threading
+from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -39,10 +40,10 @@ from kilocam.recording.log.maintain.retention_policy import (
 )
 from kilocam.recording.log.maintain.rewrite import read_contents
 from kilocam.recording.log.maintain.storage_usage import (
+    DefaultLimit,
     DiskUsage,
     EarlyDeletions,
     StorageUsage,
-    default_size_limit,
     write_rate,
 )
 from kilocam.recording.log.options import LogOptions
@@ -85,6 +86,8 @@ class Retention:
         """Any thread may change it. None: the limit follows each disk."""
         self.usage: StorageUsage | None = None
         """For any thread; None while another recorder deletes."""
+        self._default_limits = defaultdict[int, DefaultLimit](DefaultLimit)
+        """By device."""
         self._has_warned = False
         self.now_us = 0
         """Time by which the age of footage is measured; 0 before the first pass."""
@@ -159,15 +162,16 @@ class Retention:
         if storages:
             newest = [each for storage in storages if (each := storage.files.newest_us) is not None]
             now = self.now_us = self._retention_clock.tick(max(newest, default=None))
+            max_size = self.max_size
+            disks = self._disks(storages) if max_size is None else []
             if (policy := self._policy) is not None:
                 for storage in storages:
                     deleted += self._expire(storage, policy, now)
                 self._warn_of_clock(storages)
-            if (max_size := self.max_size) is not None:
+            if max_size is not None:
                 deleted += self._shrink(storages, max_size)
-            else:
-                for disk, its_paths in self._disks(storages):
-                    deleted += self._shrink(its_paths, default_size_limit(disk.room_bytes))
+            for disk, its_paths in disks:
+                deleted += self._keep_default_limit(disk, its_paths)
             for storage in storages:
                 deleted += self._make_room(storage)
                 self._remember(storage)
@@ -320,6 +324,15 @@ class Retention:
                 "stay for 24 more hours of running time; set the clock if it is wrong",
                 self._retention_clock.ahead_us // HOUR_US,
             )
+
+    def _keep_default_limit(self, before: DiskUsage, storages: list[PathRetention]) -> list[Path]:
+        """`before` is their disk before all deletions of this pass."""
+        limit = self._default_limits[before.device]
+        deleted = self._shrink(storages, limit.follow(before))
+        if sum(each.files.total for each in storages) < before.used_bytes:
+            for after, _ in self._disks(storages):
+                limit.note_deletion(before, after)
+        return deleted
 
     def _shrink(self, storages: list[PathRetention], max_size: int) -> list[Path]:
         """Keep a size limit. Files that wait for their copy may exceed it."""

@@ -36,6 +36,35 @@ class DiskUsage:
         return self.used_bytes + self.free_bytes
 
 
+class DefaultLimit:
+    """The size limit of one disk. Deletions that free nothing do not lower it.
+
+    A snapshot or a hard link keeps the space of a deleted file. If the limit followed that, each
+    deletion would cause the next one.
+    """
+
+    def __init__(self) -> None:
+        self._unfreed_bytes = 0
+        self._room_after_bytes = 0
+        """The room after the last such deletion."""
+
+    def follow(self, disk: DiskUsage) -> int:
+        """The limit for the disk as it is now."""
+        if disk.room_bytes - self._room_after_bytes >= self._unfreed_bytes / 2:
+            self._unfreed_bytes = 0  # the space has come back
+        return default_size_limit(disk.room_bytes + self._unfreed_bytes)
+
+    def note_deletion(self, before: DiskUsage, after: DiskUsage) -> None:
+        """Compare the disk before and after; other writers explain a small difference."""
+        deleted, unfreed = (
+            before.used_bytes - after.used_bytes,
+            before.room_bytes - after.room_bytes,
+        )
+        if deleted > 0 and unfreed > deleted / 2:
+            self._unfreed_bytes += min(unfreed, deleted)
+            self._room_after_bytes = after.room_bytes
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EarlyDeletions:
     """Files without a copy that were deleted for space while a rule promised their footage."""

@@ -240,3 +240,27 @@ def test_default_limit_leaves_a_fifth_of_the_disk_free(tmp_path: Path, put: Put)
     retention = retention_of([tmp_path], FakeClock(START_US + 10 * S), options, SmallDisk(1000))
     assert retention.run_once() == files[:1]
     assert retention.run_once() == []
+
+
+def test_deletion_that_frees_nothing_does_not_lower_the_default_limit(
+    tmp_path: Path, put: Put
+) -> None:
+    class DiskWithSnapshot(SmallDisk):
+        held_bytes = 0
+
+        def unlink(self, file: Path) -> None:
+            self.held_bytes += file.stat().st_size
+            super().unlink(file)
+
+        def free(self, directory: Path) -> tuple[int, int]:
+            free, total = super().free(directory)
+            return free - self.held_bytes, total
+
+    files, disk = [put(n, n + 1, size=100) for n in range(9)], DiskWithSnapshot(1000)
+    options = LogOptions(reserve=0, max_size=None)
+    retention = retention_of([tmp_path], FakeClock(START_US + 10 * S), options, disk)
+    assert [retention.run_once() for _ in range(3)] == [files[:1], [], []]
+    disk.held_bytes = 0
+    assert retention.run_once() == []
+    disk.held_bytes = 100  # other files take space now
+    assert retention.run_once() == files[1:2]
