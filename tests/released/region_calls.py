@@ -21,7 +21,7 @@ from pydantic import TypeAdapter
 from pydantic.json_schema import GenerateJsonSchema
 from testlib.postgres import running_postgres
 from tests.fakes.whole_api import WholeApi, whole_api
-from tests.released.surface import Json, format_lines, includes, kinds_of
+from tests.released.surface import Json, format_lines, includes, kinds_of, without_announced
 
 from kilocam.fleet import Role
 from kilocam.fleet.access import BinaryAnswer
@@ -50,7 +50,7 @@ async def describe() -> dict[str, dict[str, Any]]:
             running_postgres(in_memory=True) as postgres,
             whole_api(postgres, Path(folder, "data"), footage) as api,
         ):
-            return _describe_api(api)
+            return without_announced(_describe_api(api))  # each release reads a kind as a text
 
 
 def _describe_api(api: WholeApi) -> dict[str, dict[str, Any]]:

@@ -90,6 +90,23 @@ def losses(old: Json, new: Json) -> Iterator[str]:
                     yield f"{group}: {name} gives {field} as {found}, not {kinds}"
 
 
+ANNOUNCED = {
+    "look_again": ("import_footage", "analyse_import", "shift_imported_footage", "erase_footage",
+                   "state_history"),
+    "folders": ("backup",),
+}  # fmt: skip
+"""New values of answers that programs are told to accept, by an old value of their enumeration."""
+
+
+def without_announced(value):
+    if isinstance(value, dict):
+        return {name: without_announced(each) for name, each in value.items()}
+    if isinstance(value, list):
+        new = [f"={name}" for old in ANNOUNCED if f"={old}" in value for name in ANNOUNCED[old]]
+        return [each for each in value if each not in new]
+    return value
+
+
 def includes(wide: Collection[str], narrow: Collection[str]) -> bool:
     """Whether every value of the types `narrow` is one of the types `wide`."""
     wider = {"integer": "number", "=": "string"}

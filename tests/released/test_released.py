@@ -6,12 +6,14 @@ from pathlib import Path
 import pytest
 from tests.released.stored import describe, describe_access, describe_additions, describe_settings
 from tests.released.surface import (
+    ANNOUNCED,
     FILE,
     SURFACES,
     describe_code,
     describe_processes,
     example_imports,
     losses,
+    without_announced,
 )
 from tools import schema
 
@@ -24,23 +26,6 @@ from kilocam.run.installation.installation import Installation
 def code_surface():
     """Filled by the first test that has a server."""
     return {}
-
-
-ANNOUNCED = {
-    "look_again": ("import_footage", "analyse_import", "shift_imported_footage", "erase_footage",
-                   "state_history"),
-    "folders": ("backup",),
-}  # fmt: skip
-"""New values of answers that programs are told to accept, by an old value of their enumeration."""
-
-
-def without_announced(value):
-    if isinstance(value, dict):
-        return {name: without_announced(each) for name, each in value.items()}
-    if isinstance(value, list):
-        new = [f"={name}" for old in ANNOUNCED if f"={old}" in value for name in ANNOUNCED[old]]
-        return [each for each in value if each not in new]
-    return value
 
 
 def test_changelog_names_each_announced_value():

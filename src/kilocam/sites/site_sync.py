@@ -295,7 +295,7 @@ class SiteSync:
         progress = [request.progress() for request in self._requests.values()]
         report = {
             "machine": self._machine,
-            "cameras": await self._status_source.cameras(),
+            "cameras": (cameras := await self._status_source.cameras()),
             "orders": progress,
             # Not the defaults: an older central server refuses fields that it does not know.
             **self._settings.model_dump(include={"allow", "events"}, exclude_defaults=True),
@@ -303,7 +303,9 @@ class SiteSync:
         # The central server would show areas whose masks it does not know yet.
         self.masks_are_reported.clear()
         self.may_upload.clear()
-        answer = await self._central.post("/v1/site/report", report)
+        has_turns = any("turned_away" in each or "rotation" in each for each in cameras)
+        path = "/v1/site/turned-report" if has_turns else "/v1/site/report"
+        answer = await self._central.post(path, report)
         self.masks_are_reported.set()
         for request in progress:
             if request["ended"]:

@@ -1,5 +1,6 @@
 """What a site and its central server tell each other. Give each new field a default."""
 
+from collections.abc import Sequence
 from typing import Annotated, Any
 from uuid import UUID
 
@@ -38,6 +39,11 @@ class SiteCameraIn(ApiModel):
         list[dict[str, Any]] | None,
         Field(max_length=64, description="Masks and blurs. Null: unknown at the moment."),
     ] = None
+
+
+class TurnedSiteCameraIn(SiteCameraIn):
+    """A camera whose masks fit only together with its turns or its rotation."""
+
     turned_away: Annotated[
         tuple[tuple[Micro, Micro], ...],
         Field(max_length=2000, description="The times at which `hides` did not fit."),
@@ -66,11 +72,17 @@ class SiteReport(SiteMessage):
     """The state of a site."""
 
     machine: Annotated[UUID, Field(description="Random id of the machine.")]
-    cameras: Annotated[list[SiteCameraIn], Field(max_length=2000)]
+    cameras: Annotated[Sequence[SiteCameraIn], Field(max_length=2000)]
     # A site gets 100 orders at most, but one of an earlier release also reports cancelled ones.
     orders: Annotated[tuple[OrderProgress, ...], Field(max_length=2000)] = ()
     allow: Annotated[SiteAllowance, Field(description="The site's `edge.allow`.")] = "none"
     events: Annotated[SiteEventMode, Field(description="The site's `edge.events`.")] = "send"
+
+
+class TurnedSiteReport(SiteReport):
+    """It has a path of its own: a server that ignored its fields would misplace masks."""
+
+    cameras: Annotated[Sequence[TurnedSiteCameraIn], Field(max_length=2000)]
 
 
 class SiteOrderOut(ApiModel):

@@ -17,6 +17,7 @@ from kilocam.alerts.outputs.home_assistant.interfaces import ReportedStates
 from kilocam.core import DAY_US, now_us
 from kilocam.core.types.api_model import Nothing
 from kilocam.core.types.reported_status import IMPORTED_REASON, IMPORTED_STATE, ReportedCameraStatus
+from kilocam.core.types.turned_away import TimeRanges
 from kilocam.events import HourlyWindowCount, SiteEvent, SiteEventStore
 from kilocam.events.imported_ranges import ImportedRange
 from kilocam.events.kinds.analysis_results import TimedBox
@@ -42,6 +43,7 @@ from kilocam.sites.uplink_messages import (
     SiteReport,
     SiteStates,
     TaggedSiteEvents,
+    TurnedSiteCameraIn,
 )
 
 _log = logging.getLogger(__name__)
@@ -82,11 +84,11 @@ class SiteReceiver:
     async def report(self, caller: Caller, given: SiteReport) -> SiteAnswer:
         """Store the report, add new cameras, and return the open requests."""
         tenant, site = caller.tenant, _site(caller)
-        hides = ascii([(e.id, e.hides, e.turned_away, e.rotation) for e in given.cameras])
+        hides = ascii([(e.id, e.hides, _turned_away(e), _rotation(e)) for e in given.cameras])
         masks = hashlib.sha256(hides.encode()).hexdigest()[:16]
         await self._sharing.admit(replace(_turn(caller, given), machine=given.machine, masks=masks))
         removed = {each.id: each.hides or [] for each in given.cameras if each.state == "removed"}
-        rotations = {each.id: each.rotation for each in given.cameras}
+        rotations = {each.id: _rotation(each) for each in given.cameras}
         await self._sites.sync_masks_of_removed(
             tenant, site, removed, rotations=rotations, actor=caller.actor
         )
@@ -101,13 +103,13 @@ class SiteReceiver:
                     tenant,
                     local_ids[camera.id],
                     camera.hides,
-                    rotation=camera.rotation,
+                    rotation=_rotation(camera),
                     actor=caller.actor,
                 )
         for camera in given.cameras:
             if camera.hides:
                 id_ = local_ids.get(camera.id, f"{site}-{camera.id}")
-                await self._sites.sync_turns(tenant, id_, camera.turned_away)
+                await self._sites.sync_turns(tenant, id_, _turned_away(camera))
         if given.allow != "none":  # other sites leave out the cameras that are switched off
             enabled = {local_ids[camera.id]: camera.state != "off" for camera in present}
             await self._sites.sync_switches(tenant, site, enabled, actor=caller.actor)
@@ -260,6 +262,14 @@ def _site(caller: Caller) -> str:
 
 def _turn(caller: Caller, message: SiteMessage) -> SiteTurn:
     return SiteTurn(tenant=caller.tenant, site=_site(caller), run=message.run, turn=message.turn)
+
+
+def _turned_away(camera: SiteCameraIn) -> TimeRanges:
+    return camera.turned_away if isinstance(camera, TurnedSiteCameraIn) else ()
+
+
+def _rotation(camera: SiteCameraIn) -> int:
+    return camera.rotation if isinstance(camera, TurnedSiteCameraIn) else 0
 
 
 def _reported_status(camera: SiteCameraIn) -> ReportedCameraStatus:

@@ -51,6 +51,19 @@ class SiteEndpoints(EndpointSet):
         return await self._receiver.report(caller, given)
 
     @endpoint(
+        name="report_turned_site",
+        summary="For sites: the same report, with the turns and rotations of cameras.",
+        path="/v1/site/turned-report",
+        method="POST",
+        needs=Role.SITE,
+    )
+    async def report_turned(
+        self, caller: Caller, given: messages.TurnedSiteReport
+    ) -> messages.SiteAnswer:
+        """The answer has the open requests."""
+        return await self._receiver.report(caller, given)
+
+    @endpoint(
         name="tell_events",
         summary="For sites: send events; sending them again changes nothing.",
         path="/v1/site/events",
