@@ -247,3 +247,15 @@ async def test_older_central_server_gets_events_without_tags() -> None:
         call("/v1/site/tagged-events", {"events": [tagged.body]}),
         call("/v1/site/events", {"events": [{"id": "1"}]}),
     ]
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("turn", [{"rotation": 90}, {"turned_away": [[1, 2]]}])
+async def test_turns_and_rotations_are_reported_at_their_own_path(turn, tmp_path):
+    class TurnedStatus(EmptySiteStatus):
+        async def cameras(self):
+            return [{"id": "yard"}, {"id": "gate", **turn}]
+
+    centre = FakeCentralClient()
+    await SiteSync(centre, TurnedStatus(), None, tmp_path, "machine")._report()
+    assert centre.paths == ["/v1/site/turned-report"]
