@@ -61,6 +61,10 @@ with gone as (delete from stream_letter where tenant = $1 and stream = $2 and pl
 update stream_place set delivered = delivered + 1, acknowledged = now()
 where tenant = $1 and stream = $2;
 
+-- name: letter_hidden
+-- Deletes a dead letter that must not be sent.
+delete from stream_letter where tenant = $1 and stream = $2 and place = $3;
+
 -- name: drop_letters
 -- Deletes a part of the dead letters of a removed output; $2 is the end of its cursors' names.
 delete from stream_letter where tenant = $1 and (stream, place) in (

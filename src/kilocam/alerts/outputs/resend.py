@@ -26,7 +26,7 @@ async def resend_dead_letters(
 ) -> NextStep | Finished:
     """One step. `open_output` and `apply_masks` take a tenant and the name of a cursor.
 
-    A letter that a mask hides by now is deleted without being sent.
+    A letter that a mask hides by now is deleted without being sent, and counts as `hidden`.
     """
     if not run.checkpoint and any(
         each.is_open and each.title == run.record.title and each.created_us < run.record.created_us
@@ -35,6 +35,8 @@ async def resend_dead_letters(
         return NextStep({}, delay_s=_TURN_S)  # both would send the same messages
     key = run.tenant, run.input["cursor"]
     counts = {name: run.checkpoint.get(name, 0) for name in ("delivered", "refused")}
+    if hidden_count := run.checkpoint.get("hidden"):
+        counts["hidden"] = hidden_count
     after = run.checkpoint.get("after", (0, ""))
     async with store.transaction(run.tenant) as transaction:
         letters = await transaction.fetch(
@@ -50,15 +52,16 @@ async def resend_dead_letters(
             try:
                 if message:
                     await output.deliver([message], BEGINNING)
-                result = "delivered"
+                result = "delivered" if message else "hidden"
             except OutputRefused:
                 result = "refused"
-            counts[result] += 1
+            counts[result] = counts.get(result, 0) + 1
             checkpoint = {**counts, "after": [letter["at"], letter["place"]]}
             outcome = NextStep(checkpoint, sum(counts.values()) / total)
             async with run.transaction(outcome) as transaction:
-                if result == "delivered":
-                    await transaction.execute(_SQL["letter_delivered"], *key, letter["place"])
+                if result != "refused":
+                    query = _SQL["letter_delivered"] if message else _SQL["letter_hidden"]
+                    await transaction.execute(query, *key, letter["place"])
     return outcome
 
 

@@ -171,6 +171,25 @@ async def test_dead_letters_go_only_when_delivered_also_across_a_restart(parts, 
     assert (status["delivered"], status["dead_letters"], status["stored_dead_letters"]) == (3, 4, 1)
 
 
+async def test_dead_letter_that_a_mask_hides_is_not_counted_as_delivered(parts):
+    api, control, server, hook = parts
+    admin = api.admin()
+    ok(await admin.post(PATH, json=hook))
+    ok(await admin.post("/v1/cameras", json={"id": "gate", "url": "rtsp://127.0.0.1:9/"}))
+    mask = {"kind": "mask", "polygon": [[0, 0], [1, 0], [1, 1], [0, 1]]}
+    ok(await admin.put("/v1/cameras/gate/rules/all", json=mask))
+    [(tenant, stored)] = await load_stored_outputs(control)
+    cursors = OutputCursorStore(api.stores.database, tenant, stored.cursor_name)
+    letter = make_dead_letter(replace(outgoing(1), id=await api.see(GATE)), "no", 0)
+    await cursors.begin("")
+    await cursors.move("", "", refused=[letter])
+    begun = ok(await admin.post("/v1/streams/hook/letters/resend"))
+    async with in_background(runner_of(api).run(control)):
+        result = (await wait_for_end(admin, begun))["result"]
+    assert (result, server.asked) == ({"delivered": 0, "refused": 0, "hidden": 1}, [])
+    assert ok(await admin.get("/v1/streams/hook/letters"))["items"] == []
+
+
 async def test_further_tenant_stays_within_its_networks(parts):
     api, control, server, hook = parts
     guest = api.admin(VAULT.tenant)
