@@ -96,6 +96,11 @@ class OnvifCamera:
         """Add the filling of gaps to the camera's report."""
         self._update(card=card)
 
+    def report_camera_events(self, camera_events: str) -> None:
+        """Tell the analysis another meaning of the detections than that of the settings."""
+        if camera_events != self._report.camera_events:
+            self._update(camera_events=camera_events)
+
     async def run(self) -> None:
         """Stay connected until cancelled."""
         self._update()

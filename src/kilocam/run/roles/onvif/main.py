@@ -14,6 +14,7 @@ from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.cameras.onvif.service.cameras import OnvifCameras, OnvifServices
 from kilocam.cameras.onvif.service.card_filling import CardFilling
 from kilocam.cameras.onvif.service.event_writer import CameraEventWriter, EventJournal
+from kilocam.cameras.onvif.service.mask_trigger import MaskTrigger
 from kilocam.cameras.onvif.service.move_guard import MoveGuard
 from kilocam.cameras.onvif.service.saved_subscriptions import SavedSubscriptions
 from kilocam.cameras.onvif.service.view_watch import ViewWatch
@@ -23,6 +24,7 @@ from kilocam.core.tasks import Work
 from kilocam.events.store.camera_faults import CameraFaultStore
 from kilocam.events.store.reported_events import ReportedEventStore
 from kilocam.fleet.control_leases import ControlLeases
+from kilocam.fleet.rules import CameraRuleStore
 from kilocam.fleet.views.store import ViewStore
 from kilocam.recording.machines.corrected_clock import ClockCorrection, CorrectedClock
 from kilocam.run.installation.archives import open_archive
@@ -64,7 +66,9 @@ async def main(child: RoleProcess) -> None:
         views = ViewWatch(ViewStore(database), CameraFaultStore(database, clock).note_turn, clock)
         cards = CardFilling(installation.storage, partial(open_archive, installation), bus, clock)
         show_card_metrics(child, cards)
-        cameras = OnvifCameras(services, [cards.fill_gaps, guard.watch, views.watch], networks)
+        trigger = MaskTrigger(CameraRuleStore(database).masks)
+        watches = [cards.fill_gaps, guard.watch, views.watch, trigger.watch]
+        cameras = OnvifCameras(services, watches, networks)
         journal = EventJournal(installation.data.waiting_detections, services.events)
         await journal.load()
         _show_metrics(child, services)
