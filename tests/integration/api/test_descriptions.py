@@ -13,6 +13,7 @@ from tests.fakes.llm_server import answers, model_server, refuses, says
 from tests.fakes.whole_api import GATE, YARD, ok, whole_api
 from tests.integration.alerts.notifications.test_alerts_in_words import LEFT, LEFT_HALF, alerts, see
 from tests.integration.api.test_importance import SPAN, zone_at
+from tests.integration.api.test_parked_things import see_car
 from tests.integration.api.test_picture_checks import ScriptedVision
 
 from kilocam.core.llm import LlmError
@@ -166,6 +167,20 @@ async def test_declined_description_is_left_to_the_built_in_model(api, server, a
     assert await open_incident(api.admin(), first) is None
     use(api)
     assert (await open_incident(api.admin(), second))["model"] == LARGE_VISION_MODEL
+
+
+async def test_pictures_of_an_arrival_are_not_those_of_the_stay(api, monkeypatch):
+    times, crop = [], api.application.describer.playback.crop
+
+    async def note_time(key, at_us, *more):
+        times.append(at_us)
+        return await crop(key, at_us, *more)
+
+    monkeypatch.setattr(api.application.describer.playback, "crop", note_time)
+    await see_car(api, 0, 0, 1, 2, still=False)
+    car = await see_car(api, 0, 8, 60, 120, 199, still=True)
+    assert await open_incident(api.admin(), car) == READING
+    assert max(times) <= T0 + 6 * S
 
 
 async def test_model_without_eyes_leaves_it_to_the_built_in_one(api, server):

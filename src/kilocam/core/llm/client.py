@@ -13,7 +13,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Self
 
-from kilocam.core import HOUR_US, Clock, SystemClock
+from kilocam.core import HOUR_US, MINUTE_US, Clock, SystemClock
 from kilocam.core.llm.chat import ChatAnswer, Message, ToolSpec
 from kilocam.core.llm.completion import Completion, parse_completion
 from kilocam.core.llm.context import ContextWatch, lacks_picture
@@ -50,6 +50,8 @@ _BUSY_WAITS_US = (500_000, 1_500_000)
 _BROKEN_FINISHES = ("content_filter", "refusal", "abort", "error")
 _ONE_PICTURE_US = HOUR_US
 """Then several are tried again: the failure may have had another cause."""
+_ONE_PICTURE_WHILE_BUSY_US = MINUTE_US
+"""A busy endpoint may refuse large requests, but more often it was busy for a moment."""
 
 
 class LanguageModel:
@@ -119,11 +121,13 @@ class LanguageModel:
             try:
                 return await self._ask(question)
             except LlmError as error:
-                if error.wait_us or error.trouble is LlmFailure.UNREACHABLE:
+                if error.wait_us or error.trouble in (LlmFailure.UNREACHABLE, LlmFailure.DECLINED):
                     raise
+                is_busy = error.trouble is LlmFailure.BUSY
                 answer = await self._ask(question.with_one_picture())
                 _log.info("only one picture at a time is sent for now, because %s", error)
-            self._one_picture_until_us = self._clock.monotonic_us() + _ONE_PICTURE_US
+            for_us = _ONE_PICTURE_WHILE_BUSY_US if is_busy else _ONE_PICTURE_US
+            self._one_picture_until_us = self._clock.monotonic_us() + for_us
             return answer
 
     async def _ask(self, question: PictureQuestion) -> str:

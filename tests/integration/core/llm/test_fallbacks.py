@@ -7,7 +7,7 @@ import pytest_asyncio
 from testlib.clock import FakeClock
 from tests.fakes.llm_server import answers, hangs_up, model_server, reacts, refuses, says
 
-from kilocam.core import HOUR_US
+from kilocam.core import HOUR_US, MINUTE_US
 from kilocam.core.failures import current_failures
 from kilocam.core.llm import LlmEndpoint, LlmError, LlmFailure, PictureQuestion
 from kilocam.core.llm.chat import ToolCall, ToolSpec, text_message, tool_message
@@ -68,6 +68,16 @@ async def test_one_picture_is_sent_after_several_have_failed(server, model, cloc
     clock.advance(HOUR_US)
     await model.ask(FOUR)
     assert [each.picture_count for each in server.asked] == [4, 1, 1, 4, 1]
+
+
+async def test_decline_or_busy_moment_does_not_take_the_scenes_away(server, model, clock):
+    server.will(says("-"), refuses("slow down", 429), says("A man."))
+    with pytest.raises(LlmError, match="declined"):
+        await model.ask(FOUR)
+    await model.ask(FOUR)
+    clock.advance(MINUTE_US)
+    await model.ask(FOUR)
+    assert [each.picture_count for each in server.asked] == [4, 4, 1, 4]
 
 
 async def test_failure_of_any_request_is_not_blamed_on_the_pictures(server, model):

@@ -240,9 +240,12 @@ class IncidentDescriber:
         async def crop(at_us: int, box: Box) -> ObjectCrop:
             return (await self.playback.crop(key, at_us, box, view))[0]
 
+        main = facts.events[0]
         with for_outside(key.tenant):
-            positions = await self.events.object_positions(key.tenant, facts.events[0].id)
-        return IncidentLook(facts, positions, crop)
+            positions = await self.events.object_positions(key.tenant, main.id)
+        # The event of a thing that was parked is longer than the move that the story tells.
+        of_move = [each for each in positions if main.start_us <= each.at_us <= main.end_us]
+        return IncidentLook(facts, of_move or positions, crop)
 
 
 def _is_over(card: IncidentCard) -> bool:

@@ -44,7 +44,7 @@ class EndpointVisionModel:
     is_small: bool = False
     clock: Clock = field(default_factory=SystemClock)
     _blind_until_us: int = 0
-    _has_seen: bool = False
+    _sees_until_us: int = 0
 
     @property
     def is_blind(self) -> bool:
@@ -94,13 +94,13 @@ class EndpointVisionModel:
 
     async def _check_sight(self) -> None:
         """Too few tokens are only a hint, because some servers do not count those of pictures."""
-        if self._has_seen or not self.chat.may_drop_pictures:
+        if self.clock.monotonic_us() < self._sees_until_us or not self.chat.may_drop_pictures:
             return
         if not await sees_pictures(self.chat):
             text = f"{self.chat.endpoint.label} drops pictures (it has no image input)"
             self.chat.report(error := LlmError(text, LlmFailure.REFUSED))
             raise error
-        self._has_seen = True
+        self._sees_until_us = self.clock.monotonic_us() + _BLIND_US
 
     @contextmanager
     def _noting_refusal(self) -> Iterator[None]:
