@@ -226,18 +226,18 @@ class RunningKilocam(ProcessTree):
         """The administrator's."""
         return (self.data / "admin-token").read_text().strip()
 
-    def get(self, path: str, *, token: str = "") -> bytes:
+    def get(self, path: str, *, token: str = "", seconds: float = _CALL_S) -> bytes:
         """The body of a GET, as the administrator by default; raises `HTTPError` for a problem."""
         request = urllib.request.Request(
             self.url + path, headers={"Authorization": f"Bearer {token or self.token}"}
         )
-        with urlopen(request, timeout=_CALL_S) as answer:
+        with urlopen(request, timeout=seconds) as answer:
             body: bytes = answer.read()
             return body
 
-    def get_json(self, path: str) -> Any:
+    def get_json(self, path: str, *, seconds: float = _CALL_S) -> Any:
         """The same, parsed."""
-        return json.loads(self.get(path))
+        return json.loads(self.get(path, seconds=seconds))
 
     def post_json(self, path: str, body: dict[str, Any], *, seconds: float = 90) -> Any:
         """The answer to a POST, as the administrator."""
