@@ -5,13 +5,14 @@ from testlib.postgres import Installation
 from tests.fakes.moving_tenant import moving_tenant
 from tests.integration.fleet.conftest import FleetFixture
 
-from kilocam.core import CameraKey
+from kilocam.core import CameraKey, now_us
 from kilocam.core.types.camera_options import CameraOptions
 from kilocam.core.types.rotation import masks_for_rotation
 from kilocam.events.kinds.state_boxes import BoxState
 from kilocam.events.state_boxes.store import StateBoxStore, load_boxes_version
 from kilocam.events.store import camera_faults
 from kilocam.fleet import CameraChange, CameraInput, Fleet, Keyring
+from kilocam.fleet.views.store import ViewStore
 from kilocam.run.installation.installation import MIGRATION_PACKAGES
 
 pytestmark = pytest.mark.asyncio
@@ -66,6 +67,17 @@ async def test_masks_fit_earlier_footage_also_of_a_removed_camera(env: FleetFixt
     for hidden in (by_camera["gate"], await env.fleet.rules.masks("default", "gate")):
         assert masks_for_rotation(hidden, 90) == (CORNER, "heads")
         assert (hidden[0].history.present, hidden[0].history.earlier) == (270, (90,))
+
+
+async def test_camera_stays_turned_away_when_its_rotation_changes(env: FleetFixture):
+    await add(env.fleet, "default")
+    await draw(env.fleet)
+    views, key = ViewStore(env.database), CameraKey("default", "gate")
+    [drawn_us] = (await views.load(key))[1]
+    await views.change(key, lambda h: h.replace(changes=((drawn_us, -1), (now_us(), 1))))
+    before = await views.turned_away("default")
+    await turn(env.fleet, "default", 180)
+    assert await views.turned_away("default") == before != {}
 
 
 async def test_state_boxes_turn_and_the_camera_does_not_count_as_moved(postgres, tmp_path):
