@@ -113,7 +113,7 @@ class ClientOperations:
 
     @operation("GET", "/v1/users/{id}/tokens")
     def list_user_tokens(self, *, id: str) -> schemas.UserTokenList:
-        """List the tokens that end when a user is disabled or removed."""
+        """List the tokens that end when a user is demoted, disabled or removed."""
 
     @operation("GET", "/v1/removed-users")
     def list_removed_users(self) -> schemas.RemovedUserList:
