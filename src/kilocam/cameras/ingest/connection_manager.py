@@ -44,6 +44,8 @@ HOST_DOWN_RETRY_S = 1.0
 LIVE_VIEW_HINT_US = 10_000_000
 FIRST_LOOK_S, LONGEST_LOOK_S = 2.0, 60.0
 """A source without video is asked again at growing intervals: its encoder may only be late."""
+_PATIENCE_FACTOR = 10
+"""Each blind try loses a moment of sound, so the next one comes this many times later."""
 _VIDEO_LOST = "the camera offers no video, which it had before; restart it if this lasts"
 _SOUND_ONLY = "it offers no video, so only its sound is recorded; if it is a camera, restart it"
 
@@ -75,6 +77,8 @@ class _Camera:
     lost_packets: int = 0
     last_packet_us: int = 0
     had_video: bool = False
+    blind_tries: int = 0
+    """Sessions that were ended only because the source refused a second one beside them."""
     lookout: asyncio.Task[None] | None = None
     """Asks for video while a session has none."""
 
@@ -365,15 +369,17 @@ class ConnectionManager:
 
     async def _look_for_video(self, camera: _Camera, stream: AnySession) -> None:
         """End a session without video once a second one has it, or is refused beside the first."""
-        wait_s, is_worth_a_try = FIRST_LOOK_S, False
+        wait_s, waited_s, is_worth_a_try = FIRST_LOOK_S, 0.0, False
         while not is_worth_a_try:
             await asyncio.sleep(wait_s)
-            wait_s = min(LONGEST_LOOK_S, 2 * wait_s)
+            waited_s, wait_s = waited_s + wait_s, min(LONGEST_LOOK_S, 2 * wait_s)
             try:
                 _close(second := await self._open(camera))
                 is_worth_a_try = has_video_track(second.tracks)
-            except ConnectFailed as failure:
-                is_worth_a_try = failure.answered and wait_s == LONGEST_LOOK_S
+            except ConnectFailed:
+                patience_s = LONGEST_LOOK_S * _PATIENCE_FACTOR**camera.blind_tries
+                is_worth_a_try = waited_s >= patience_s
+                camera.blind_tries += is_worth_a_try
             except Exception:
                 self.crashes += 1
                 log.exception("camera %s: internal error while connecting", camera.spec.key)

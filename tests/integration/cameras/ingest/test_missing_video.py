@@ -90,3 +90,20 @@ async def test_session_whose_video_never_begins_is_not_recording():
     async with server(NO_PACKETS) as port, recording(port, sink) as status:
         await until(lambda: status().bytes)
         assert status().state is CameraState.CONNECTING
+
+
+async def test_microphone_with_one_connection_is_interrupted_ever_more_rarely(monkeypatch):
+    monkeypatch.setattr(connection_manager, "FIRST_LOOK_S", 0.01)
+    monkeypatch.setattr(connection_manager, "LONGEST_LOOK_S", 0.01)
+    sink, refused = MemoryPieceSink(), []
+
+    async def microphone(reader, writer):
+        if status().transport:  # a session is open
+            refused.append(len(sink.sessions))
+            writer.transport.abort()
+        else:
+            await SOUND_ONLY(reader, writer)
+
+    async with server(microphone) as port, recording(port, sink) as status:
+        await until(lambda: 3 in refused)
+    assert refused.count(2) >= 5 * refused.count(1)
