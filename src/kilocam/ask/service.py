@@ -5,7 +5,6 @@ from collections.abc import AsyncIterator, Callable, Collection, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext
 from dataclasses import replace
 from datetime import UTC, tzinfo
-from functools import partial
 from itertools import chain
 
 from kilocam.ask.alert_conditions import (
@@ -56,7 +55,10 @@ _PICTURE_SHARE = 4
 """One call of a tool may spend a quarter of the question's time on pictures."""
 ModelAudience = Callable[[], AbstractAsyncContextManager[bool]]
 """Within it, all masks apply to what is read. It tells whether there are any."""
-_without_masks: ModelAudience = partial(nullcontext, False)
+
+
+def _without_masks() -> AbstractAsyncContextManager[bool]:
+    return nullcontext(False)
 
 
 class AskService:

@@ -2,7 +2,7 @@
 
 import logging
 import time
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import lru_cache
@@ -79,6 +79,9 @@ class TableViews(Protocol):
     ) -> tuple[str, tuple[object, ...]]:
         """The statement and the arguments to run in place of these."""
 
+    async def cache_key(self, transaction: Transaction) -> Hashable:
+        """Equal for views that show the same; empty if they hide nothing."""
+
 
 _views = ContextVar[TableViews | None]("table views", default=None)
 
@@ -88,6 +91,12 @@ def reading_through(views: TableViews | None) -> Iterator[None]:
     """Use these views during the block, and in the tasks that it starts. None: the tables."""
     with _views.set(views):
         yield
+
+
+async def views_key(transaction: Transaction) -> Hashable:
+    """Belongs in the key of each cache of what was read through the present views."""
+    views = _views.get()
+    return () if views is None else await views.cache_key(transaction)
 
 
 def current_views() -> TableViews | None:

@@ -6,7 +6,7 @@ Masks are applied when events are read, so they also hide what was stored before
 import math
 import re
 import time
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Hashable, Iterable, Mapping
 from functools import lru_cache
 from itertools import product
 
@@ -77,6 +77,10 @@ class MaskedTables:
             self._arguments = _arguments(self._masks)
             self._until_s = time.monotonic() + _FRESH_S
         return self._masks
+
+    async def cache_key(self, transaction: Transaction) -> Hashable:
+        """The masks that apply."""
+        return tuple((await self.load_masks(transaction)).items())
 
     async def rewrite(
         self, transaction: Transaction, sql: str, args: tuple[object, ...]

@@ -11,13 +11,13 @@ from typing import NamedTuple
 from kilocam.core import DAY_US, HOUR_US, Clock
 from kilocam.core.cache import Cache
 from kilocam.core.database import TenantDatabase, Transaction
+from kilocam.core.database.transaction import views_key
 from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.events.columns import load_event_queries
 from kilocam.events.imported_ranges import load_last_imports
 from kilocam.events.search.query_parser import stored_labels
 from kilocam.events.transactions import custom_plan_transaction
 from kilocam.events.types import EventFilter
-from kilocam.events.visibility.audience import masks_key
 
 _SQL = load_event_queries("kilocam.events.visual_search.embeddings")
 
@@ -111,7 +111,7 @@ class MissingEmbeddingFinder:
         over_us = self._clock.wall_us() - day_us - DAY_US
         if over_us < HOUR_US:
             return None
-        key = (query.tenant, query.model, day_us, await masks_key(query.transaction))
+        key = (query.tenant, query.model, day_us, await views_key(query.transaction))
         if (missing := self._days.get(key)) is None:
             await query.transaction.execute(_SQL["allow_nested_loops"], "off")
             missing = await query.fetch(
