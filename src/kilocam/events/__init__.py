@@ -3,7 +3,7 @@
 Owns: windows with their outcome and counts, events and contributions, checkpoints of partitions,
 rules and their hits, search, the order of changes, daily partitions.
 Never does: HTTP, decoding footage, object detection.
-Start reading at: `store/window_writer.py` and `store/contributions.py` (writing), then
+Start reading at: `store/window_writer.py` and `contributions.py` (writing), then
 `search/event_queries.py` (reading).
 
 On top of that, `visibility` decides what a caller may see, and `reports` makes Review and charts.

@@ -8,6 +8,7 @@ from kilocam.events.backfill.requests import (
     BackfillRequestStore,
     BackfillScope,
 )
+from kilocam.events.contributions import EVENTS_TOPIC
 from kilocam.events.errors import (
     DayNotStored,
     EventsError,
@@ -40,7 +41,6 @@ from kilocam.events.search.warm_up import warm_up_search
 from kilocam.events.store.camera_faults import CameraFaultStore
 from kilocam.events.store.change_feed import ChangeFeed, ChangeNotifications
 from kilocam.events.store.change_numbers import continue_change_numbers
-from kilocam.events.store.contributions import EVENTS_TOPIC
 from kilocam.events.store.enrichments import EnrichmentStore
 from kilocam.events.store.partition_maintenance import PartitionMaintenance
 from kilocam.events.store.reported_events import ReportedEventStore

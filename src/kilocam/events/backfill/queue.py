@@ -29,10 +29,10 @@ from kilocam.core.types.geometry import Box, iou
 from kilocam.core.types.object_classes import SEEN_LABELS, UNKNOWN
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.backfill.requests import BACKFILL_KIND, read_scope, scope_parameters
+from kilocam.events.contributions import ContributionKind, add_contributions
 from kilocam.events.kinds.analysis_results import BackfillRange, BackfillResult, Contribution
 from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.search.query_parser import similar_labels
-from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.store.enrichment_progress import note_backfilled
 from kilocam.events.transactions import locked_storage_transaction
 

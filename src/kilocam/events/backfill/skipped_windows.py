@@ -7,6 +7,11 @@ from kilocam.core import CameraKey, Window
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.events.columns import load_event_queries
+from kilocam.events.contributions import (
+    ContributionKind,
+    add_contributions,
+    contribution_from_row,
+)
 from kilocam.events.kinds.analysis_results import (
     Contribution,
     OfferedWindow,
@@ -16,11 +21,6 @@ from kilocam.events.kinds.analysis_results import (
 )
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.hits import LoadRules, apply_rules
-from kilocam.events.store.contributions import (
-    ContributionKind,
-    add_contributions,
-    contribution_from_row,
-)
 from kilocam.events.store.window_folding import unfold_windows
 from kilocam.events.store.window_rows import replace_windows, save_skipped_windows
 

@@ -2,7 +2,7 @@
 
 A correction changes the contributions of its event, which is then computed again. So no reader of
 events needs to know of corrections, and outputs see an ordinary change or withdrawal.
-`store/contributions.py` does the same to whatever analysis adds to the event later.
+`contributions.py` does the same to whatever analysis adds to the event later.
 """
 
 from collections import defaultdict
@@ -19,13 +19,13 @@ from kilocam.core.types.geometry import Box, iou
 from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.core.types.object_filters import ObjectFilters
 from kilocam.events.columns import load_event_queries
+from kilocam.events.contributions import ContributionKind, add_contributions, publish_changes
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.events.kinds.corrections import EventCorrection
 from kilocam.events.kinds.event_attributes import ATTRIBUTES
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.rules.hits import LoadRules, apply_rules
-from kilocam.events.store.contributions import ContributionKind, add_contributions, publish_changes
 from kilocam.events.transactions import event_transaction, fetch_event_rows, locked_transaction
 from kilocam.events.types import ResultPage, invalid_cursor
 from kilocam.recording.types.place_pattern import PatternGrid, PlacePattern

@@ -18,6 +18,7 @@ from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.camera_rules import LeftObject, Line, Rule, Zone
 from kilocam.core.types.object_classes import THING_KINDS, final_label, kind_of_label
+from kilocam.events.contributions import ContributionKind, add_contributions
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.kinds.analysed_pictures import AnalysedPicture
 from kilocam.events.moves import STAY_RULE_KINDS
@@ -39,7 +40,6 @@ from kilocam.events.rules.track_rules import (
 )
 from kilocam.events.rules.tracks import ObjectTrack, TrackPoint, build_track
 from kilocam.events.rules.uncounted import UNCOUNTED, find_marks, is_uncountable
-from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.transactions import event_transaction, fetch_event_rows, locked_transaction
 from kilocam.events.types import Event, ResultPage, check_limit, invalid_cursor
 from kilocam.events.window_pictures import load_pictures

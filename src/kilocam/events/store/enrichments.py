@@ -17,6 +17,11 @@ from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.geometry import Box
 from kilocam.core.types.object_classes import TEXT
 from kilocam.events.columns import load_event_queries
+from kilocam.events.contributions import (
+    ContributionKind,
+    publish_changes,
+    replace_contributions,
+)
 from kilocam.events.kinds.analysis_results import (
     AudioProgress,
     CaptionReservation,
@@ -26,11 +31,6 @@ from kilocam.events.kinds.analysis_results import (
 )
 from kilocam.events.kinds.event_attributes import MAX_EVENT_TAGS, format_boxes
 from kilocam.events.partitions import earliest_row_us
-from kilocam.events.store.contributions import (
-    ContributionKind,
-    publish_changes,
-    replace_contributions,
-)
 from kilocam.events.transactions import locked_storage_transaction, storage_transaction
 
 _SQL = load_event_queries()

@@ -10,6 +10,7 @@ from kilocam.core import CameraKey
 from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.types.geometry import Box
 from kilocam.events.columns import load_event_queries
+from kilocam.events.contributions import publish_changes
 from kilocam.events.kinds.event_attributes import (
     FACE_KNOWN,
     FACE_NOT_SEEN,
@@ -17,7 +18,6 @@ from kilocam.events.kinds.event_attributes import (
     format_boxes,
 )
 from kilocam.events.partitions import earliest_row_us
-from kilocam.events.store.contributions import publish_changes
 from kilocam.events.transactions import event_transaction, storage_transaction
 from kilocam.fleet.names.known_names import PERSON_KIND
 

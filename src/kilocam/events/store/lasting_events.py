@@ -6,9 +6,9 @@ from kilocam.core import CameraKey, Window
 from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.types.geometry import covered_share
 from kilocam.events.columns import load_event_queries
+from kilocam.events.contributions import ContributionKind, add_contributions
 from kilocam.events.kinds.analysis_results import Contribution
 from kilocam.events.rules.hits import LoadRules, apply_rules
-from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.transactions import locked_storage_transaction, storage_transaction
 
 _SQL = load_event_queries()

@@ -9,10 +9,10 @@ from kilocam.core import DAY_US, MINUTE_US, SECOND_US, CameraKey, Span, Window
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.types.object_classes import SEEN_LABELS, SPEECH
 from kilocam.events.columns import load_event_queries
+from kilocam.events.contributions import ContributionKind, add_contributions
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.events.kinds.analysis_results import Contribution
 from kilocam.events.kinds.stored_analysis import StoredEvent
-from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.store.enrichment_progress import event_from_rows, window_from_row
 from kilocam.events.store.enrichments import EnrichmentStore, text_from_row
 from kilocam.events.transactions import locked_storage_transaction

@@ -19,6 +19,7 @@ from kilocam.core.database import (
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.events.columns import load_event_queries
+from kilocam.events.contributions import ContributionKind, add_contributions
 from kilocam.events.kinds.analysis_results import (
     Contribution,
     ResultDeferred,
@@ -27,7 +28,6 @@ from kilocam.events.kinds.analysis_results import (
 )
 from kilocam.events.kinds.reported_events import EventSource, ReportedEvent
 from kilocam.events.partitions import earliest_row_us, valid_day, valid_days
-from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.store.unstorable_windows import UnstorableWindows
 
 _SQL = load_event_queries()

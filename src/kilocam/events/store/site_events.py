@@ -14,6 +14,7 @@ from kilocam.core.database import NoPartition, TenantDatabase, Transaction
 from kilocam.core.types.object_classes import SOUND, SPEECH, TEXT
 from kilocam.core.types.reported_status import CameraFault
 from kilocam.events.columns import load_event_queries
+from kilocam.events.contributions import ContributionKind, add_contributions
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.imported_ranges import ImportedRange, ImportedRanges, load_last_imports
 from kilocam.events.kinds.analysis_results import Contribution, TimedBox
@@ -22,7 +23,6 @@ from kilocam.events.partitions import earliest_row_us, valid_days
 from kilocam.events.public_event import SITE_SCORE_DIGITS
 from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.store.camera_faults import save_lasting_faults
-from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.store.faces import hold_people
 from kilocam.events.store.unstorable_windows import UnstorableWindows
 from kilocam.events.transactions import event_transaction, fetch_event_rows, map_event_errors

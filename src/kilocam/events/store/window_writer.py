@@ -40,6 +40,12 @@ from kilocam.core.database import (
     UnknownTenant,
 )
 from kilocam.events.columns import load_event_queries
+from kilocam.events.contributions import (
+    ContributionKind,
+    add_contributions,
+    load_last_objects,
+    replace_contributions,
+)
 from kilocam.events.kinds.analysis_results import (
     Contribution,
     OfferedWindow,
@@ -52,12 +58,6 @@ from kilocam.events.kinds.analysis_results import (
 )
 from kilocam.events.partitions import day_of, valid_day, valid_days
 from kilocam.events.rules.hits import LoadRules, apply_rules
-from kilocam.events.store.contributions import (
-    ContributionKind,
-    add_contributions,
-    load_last_objects,
-    replace_contributions,
-)
 from kilocam.events.store.parked_windows import park_windows
 from kilocam.events.store.unstorable_windows import UnstorableWindows
 from kilocam.events.store.window_folding import unfold_windows

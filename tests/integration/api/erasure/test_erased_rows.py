@@ -30,9 +30,9 @@ from kilocam.core.bus import EVENTS_STREAM, Bus
 from kilocam.core.operations import OperationRun
 from kilocam.core.operations.errors import OperationInterrupted
 from kilocam.events import EventChange
+from kilocam.events.contributions import ContributionKind, add_contributions
+from kilocam.events.erased_times import cut_out
 from kilocam.events.retention.erased_rows.tables import erase_messages
-from kilocam.events.store.contributions import ContributionKind, add_contributions
-from kilocam.events.store.erased_times import cut_out
 from kilocam.events.types import ChangeKind
 from kilocam.fleet import Document, InvalidField
 from kilocam.fleet.people.store import PeopleStore

@@ -11,8 +11,8 @@ from kilocam.core import CameraKey
 from kilocam.core.database import OutboxMessage
 from kilocam.core.database.named_queries import load_queries
 from kilocam.events import EnrichmentStore, Event, EventChange, EventFilter
+from kilocam.events.contributions import ContributionKind, replace_contributions
 from kilocam.events.kinds.analysis_results import CaptionReservation, ResultRejected
-from kilocam.events.store.contributions import ContributionKind, replace_contributions
 from kilocam.events.types import ChangeKind
 
 pytestmark = pytest.mark.asyncio

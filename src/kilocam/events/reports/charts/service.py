@@ -20,6 +20,7 @@ from kilocam.core.types.rotation import masks_at
 from kilocam.core.types.turned_away import drawn_masks
 from kilocam.events import EventQueries, stored_labels
 from kilocam.events.backfill.disabled_classes import SPAN_US
+from kilocam.events.erased_times import load_erasure_version
 from kilocam.events.kinds.analysis_results import SkipReason
 from kilocam.events.reports.charts.hours import (
     ChartHour,
@@ -32,7 +33,6 @@ from kilocam.events.reports.charts.hours import (
 )
 from kilocam.events.reports.digest.daily_digest import DAYS_BEFORE, DigestService, EventCounts
 from kilocam.events.rules.uncounted import UNCOUNTED
-from kilocam.events.store.erased_times import load_erasure_version
 from kilocam.events.transactions import fetch_planned_rows
 from kilocam.events.types import ANALYSED, EventFilter
 from kilocam.events.visibility.audience import masks_key

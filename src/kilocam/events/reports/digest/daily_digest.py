@@ -17,6 +17,7 @@ from kilocam.core.database import Row, TenantDatabase, Transaction, repeat_on_pr
 from kilocam.core.types.object_classes import TEXT, UNKNOWN
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.columns import load_event_queries
+from kilocam.events.erased_times import load_erasure_version
 from kilocam.events.errors import DayNotStored, InvalidEventRequest
 from kilocam.events.kinds.analysis_results import SkipReason
 from kilocam.events.kinds.reported_events import FAULT_LABELS
@@ -30,7 +31,6 @@ from kilocam.events.reports.digest.anomalies import (
 from kilocam.events.reports.digest.top_incidents import load_top_incidents
 from kilocam.events.reports.story.facts import NO_PATH, EventWithPath, ObjectPath, load_paths
 from kilocam.events.search.clock_times import local_time_us
-from kilocam.events.store.erased_times import load_erasure_version
 from kilocam.events.store.event_counts import PartCounts, load_event_counts
 from kilocam.events.transactions import custom_plan_transaction, event_transaction
 from kilocam.events.types import ANALYSED, Event, EventFilter, event_from_row

@@ -8,14 +8,14 @@ from uuid import UUID
 from kilocam.core import CameraKey, Span, Window
 from kilocam.core.database import BATCH_ROWS, Row, TenantDatabase, Transaction
 from kilocam.events.columns import load_event_queries
-from kilocam.events.partitions import earliest_row_us
-from kilocam.events.rules.hits import apply_rules
-from kilocam.events.store.contributions import (
+from kilocam.events.contributions import (
     ContributionKind,
     add_contributions,
     contribution_from_row,
 )
-from kilocam.events.store.erased_times import Placed, cut_out, mark_erased_events
+from kilocam.events.erased_times import Placed, cut_out, mark_erased_events
+from kilocam.events.partitions import earliest_row_us
+from kilocam.events.rules.hits import apply_rules
 from kilocam.events.transactions import (
     fetch_planned_rows,
     locked_transaction,
@@ -27,7 +27,7 @@ from kilocam.recording.types.erasures import Erasure
 
 _SQL = load_event_queries("kilocam.events.retention.erased_rows", "events.sql")
 _LASTING_SQL = load_event_queries("kilocam.events.store", "lasting_events.sql")
-_CORRECTED_SQL = load_event_queries("kilocam.events.store", "corrected_events.sql")
+_CORRECTED_SQL = load_event_queries("kilocam.events", "corrected_events.sql")
 
 BATCH_EVENTS = 100
 """Of one transaction, for which the writers of the camera's partition wait."""

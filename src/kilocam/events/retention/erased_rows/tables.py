@@ -10,13 +10,13 @@ from kilocam.core import CameraKey, Span
 from kilocam.core.bus import DEAD_LETTERS_STREAM, EVENTS_STREAM, Bus
 from kilocam.core.database import TenantDatabase, Transaction, delete_in_batches
 from kilocam.core.database.named_queries import load_queries
+from kilocam.events.contributions import EVENTS_TOPIC
 from kilocam.events.retention.erased_rows.events import (
     EventCursor,
     count_events,
     erase_events,
     scope_of,
 )
-from kilocam.events.store.contributions import EVENTS_TOPIC
 from kilocam.events.transactions import event_transaction, fetch_event_rows, locked_transaction
 from kilocam.events.types import ChangeKind
 from kilocam.fleet import FleetNotFound

@@ -9,9 +9,9 @@ from kilocam.core import HOUR_US, SECOND_US, EventSource, Span, source_of_event
 from kilocam.core.database import Transaction
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.columns import load_event_queries
+from kilocam.events.contributions import rename_events
 from kilocam.events.partitions import earliest_row_us
 from kilocam.events.retention.moved_rows.shift import RowShift
-from kilocam.events.store.contributions import rename_events
 from kilocam.events.transactions import use_custom_plans
 from kilocam.events.window_pictures import rename_pictured_events
 from kilocam.fleet.people.types import SealedFacePhoto

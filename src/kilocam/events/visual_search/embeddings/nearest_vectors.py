@@ -19,7 +19,7 @@ from kilocam.core.background import in_background, wait_for_event
 from kilocam.core.database import TenantDatabase
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.tasks import supervise
-from kilocam.events.store.erased_times import load_erasure_version
+from kilocam.events.erased_times import load_erasure_version
 from kilocam.events.types import EventFilter
 from kilocam.events.visual_search.embeddings.coded_vectors import Floats
 from kilocam.events.visual_search.embeddings.day_copy import DayCopy, best_candidates

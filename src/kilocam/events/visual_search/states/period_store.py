@@ -12,12 +12,12 @@ from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.events.backfill.skipped_windows import load_objects
 from kilocam.events.columns import load_event_queries
+from kilocam.events.contributions import ContributionKind, add_contributions
 from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 from kilocam.events.kinds.event_attributes import STATE
 from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 from kilocam.events.kinds.state_boxes import CAMERA_FAULT, PresentState, StateBox
 from kilocam.events.state_boxes.store import report_state
-from kilocam.events.store.contributions import ContributionKind, add_contributions
 from kilocam.events.transactions import locked_storage_transaction, storage_transaction
 from kilocam.events.visual_search.states.periods import (
     StatePeriod,

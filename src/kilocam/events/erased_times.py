@@ -10,7 +10,7 @@ from kilocam.core.types.object_classes import SPEECH
 from kilocam.events.kinds.analysis_results import Contribution
 from kilocam.events.transactions import event_transaction
 
-_SQL = load_queries("kilocam.events.store", "erased_times.sql")
+_SQL = load_queries("kilocam.events", "erased_times.sql")
 
 Placed = tuple[Window, Contribution]
 

@@ -15,13 +15,13 @@ from kilocam.core.database import Row, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.types.object_classes import KIND_OF, THING_KINDS, kind_of_label, label_precision
 from kilocam.events.columns import encode_attributes, load_event_queries
+from kilocam.events.erased_times import leave_out_erased
 from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 from kilocam.events.partitions import earliest_row_us
-from kilocam.events.store.erased_times import leave_out_erased
 from kilocam.events.types import ChangeKind, EventChange
 
 _SQL = load_event_queries()
-_CORRECTED_SQL = load_queries("kilocam.events.store", "corrected_events.sql")
+_CORRECTED_SQL = load_queries("kilocam.events", "corrected_events.sql")
 
 EVENTS_TOPIC = "insights"
 """Outbox topics are `insights.<camera>`."""
