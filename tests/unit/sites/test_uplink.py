@@ -257,5 +257,6 @@ async def test_turns_and_rotations_are_reported_at_their_own_path(turn, tmp_path
             return [{"id": "yard"}, {"id": "gate", **turn}]
 
     centre = FakeCentralClient()
+    centre.refuses = False
     await SiteSync(centre, TurnedStatus(), None, tmp_path, "machine")._report()
     assert centre.paths == ["/v1/site/turned-report"]
