@@ -5,6 +5,7 @@ so that none was counted twice. Each event must match its windows, and exist onc
 """
 
 import asyncio
+import time
 from collections import Counter, defaultdict
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
@@ -22,6 +23,8 @@ from kilocam.run.installation.installation import Installation
 
 _SETTLED_S = 1800.0
 """Waiting windows are analysed one by one and completely, which takes time."""
+_STALLED_S = 300.0
+"""If no window is processed for this time, the missing ones are lost, however slow the machine."""
 _WINDOWS = "select camera, start as start_us, outcome, looked as looked_us from window_state"
 _COUNTS = "select camera, outcome, sum(windows)::bigint as many from window_count group by 1, 2"
 _STAGES = """
@@ -83,8 +86,15 @@ def check_consistency(
     recorded = Counter((ref.camera, ref.start_us) for ref, _ in replayed)
     report = ConsistencyReport(windows=frozenset(recorded))
 
+    processed, grown_s = 0, time.monotonic()
+
     def all_processed() -> bool:
-        return int(it.get_json("/v1/analysis")["offered"]) >= len(recorded)
+        nonlocal processed, grown_s
+        if (offered := int(it.get_json("/v1/analysis")["offered"])) > processed:
+            processed, grown_s = offered, time.monotonic()
+        elif time.monotonic() - grown_s > _STALLED_S:
+            raise TimeoutError(f"the analysis stands at {processed} of {len(recorded)} windows")
+        return processed >= len(recorded)
 
     try:
         # The API has priority over the workers that this waits for.

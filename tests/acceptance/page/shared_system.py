@@ -84,6 +84,19 @@ class RunningServer:
 
         return self.write(declare)
 
+    def remove_users(self) -> None:
+        """Remove the users of all tenants: with a user, the page asks for name and password."""
+        if not self._call("GET", "/v1/session/options")["has_users"]:
+            return
+        for tenant in self.write(lambda database, keyring: Fleet(database, keyring).tenant_ids()):
+            for user in self._call("GET", f"/v1/users?tenant={tenant}")["items"]:
+                self._call("DELETE", f"/v1/users/{user['id']}?tenant={tenant}")
+
+    def _call(self, method: str, path: str) -> Any:
+        headers = {"Authorization": f"Bearer {self.token}"}
+        with urlopen(Request(self.url + path, headers=headers, method=method)) as answer:
+            return json.loads(answer.read() or "null")
+
 
 @dataclass(frozen=True)
 class RunningSystem(RunningServer):

@@ -142,7 +142,7 @@ def test_editing_an_alert_drops_no_field(join, system):  # noqa: F811
 
 
 @pytest.mark.usefixtures("drawn")
-def test_bell_offers_the_first_account_and_goes_on_to_the_alert(page, new_page: NewPage, system):
+def test_bell_offers_the_first_account_and_goes_on_to_the_alert(new_page: NewPage, system):
     users, faults = f"{system.url}/v1/users", []
     owner = Person(new_page().context, "first", faults)
     owner.page.route(users, lambda route: route.fulfill(json={"items": []}), times=1)
@@ -151,11 +151,7 @@ def test_bell_offers_the_first_account_and_goes_on_to_the_alert(page, new_page: 
     owner.click("New alert for Waiting")
     owner.check("account")
     owner.submit("Create the administrator", {"Your name": "Olga", "New password": PASSWORD})
-    try:
-        says(owner, "setting off the rule “Waiting”")
-        owner.click("Save")
-        assert alert_of(owner, system, "Waiting")["rules"] == ["waiting"]
-    finally:
-        for user in page.request.get(users).json()["items"]:
-            assert user["name"] != "Olga" or page.request.delete(f"{users}/{user['id']}").ok
+    says(owner, "setting off the rule “Waiting”")
+    owner.click("Save")
+    assert alert_of(owner, system, "Waiting")["rules"] == ["waiting"]
     assert faults == []

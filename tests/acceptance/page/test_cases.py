@@ -20,20 +20,17 @@ S = 1_000_000
 @pytest.fixture
 def join(page, new_page, system):
     """Opens the browser of a new user, or without a role that of an outsider."""
-    users, faults = [], []
+    faults = []
 
     def join(name, role=None, **options):
         person = Person(new_page(signed_in=False, **options).context, name, faults)
         if role:
             made = page.request.post(f"{system.url}/v1/users", data={"name": name, "role": role})
-            users.append(made.json()["id"])
             given = {"invitation": made.json()["link"].rpartition("/")[2], "password": "x y" * 5}
             assert person.page.request.put(f"{system.url}/v1/session/invitation", data=given).ok
         return person
 
     yield join
-    for user in users:
-        assert page.request.delete(f"{system.url}/v1/users/{user}").ok
     assert faults == []
 
 

@@ -44,8 +44,6 @@ def mia(new_page, system):
     assert person.page.request.put(f"{system.url}/v1/session/invitation", data=given).ok
     yield person
     person.page.close()
-    [user] = admin.get(users, **how).json()["items"]
-    assert admin.delete(f"{users}/{user['id']}", **how).ok  # a user changes the sign-in page
     system.set_cameras(DOOR.tenant, [])
     assert faults == []
 
