@@ -15,9 +15,8 @@ _UNDECIDED_US = 10 * SECOND_US
 
 def is_parked_thing(event: Event) -> bool:
     """Whether it is a vehicle, cycle or bag that stood still in the end."""
-    is_tracked = (
-        event.source is EventSource.ANALYSIS
-    )  # a camera's detection is `still` while it lasts
+    # A camera's own detection is `still` while it lasts.
+    is_tracked = event.source is EventSource.ANALYSIS
     return event.still and is_tracked and kind_of_label(event.label) in THING_KINDS
 
 

@@ -127,10 +127,8 @@ def _describe(rule: dict[str, str]) -> str:
 def _store_line(space: dict[str, Any] | None) -> str:
     if not space:
         return ""
-    free, days = (
-        f"{space['name']} has {space['free_bytes'] / 1e9:,.1f} GB free",
-        space["days_that_fit"],
-    )
+    free = f"{space['name']} has {space['free_bytes'] / 1e9:,.1f} GB free"
+    days = space["days_that_fit"]
     return free if days is None else f"{free}; about {days:,.1f} days fit there"
 
 

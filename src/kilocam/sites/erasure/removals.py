@@ -59,9 +59,7 @@ class LostRemovals:
             if not (owners := [each.id for each in people if removal.subject in each.photos]):
                 return
             given = {"id": owners[0], "photo_id": removal.subject}
-        if removal.kind == "user" and not await self.documents.list(
-            tenant, User, [removal.subject]
-        ):
+        if removal.kind == "user" and not await self.documents.list(tenant, User, [given["id"]]):
             await self._keep_out(tenant, removal.subject)
             return
         principal = Principal(tenant=tenant, role=Role.ADMIN, subject="kilocam", name="Kilocam")

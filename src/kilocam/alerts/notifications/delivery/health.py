@@ -18,13 +18,14 @@ class DeliveryHealth:
     def note(self, tenant: str, rule: NotificationRule, problem: str) -> None:
         """Note the result of an attempt; an empty `problem` is a success."""
         failing = self._failing.setdefault(tenant, {})
-        if (earlier := failing.pop(rule.id, None)) and earlier != rule:
-            delivery_failure(tenant, earlier).clear()
+        earlier = failing.pop(rule.id, rule)
         if problem:
             failing[rule.id] = rule
             delivery_failure(tenant, rule).report(problem, valid_s=_VALID_S)
-        else:
-            delivery_failure(tenant, rule).clear()
+        # Health knows an alert by its name, which the alerts of several users may have.
+        names = {each.name for each in failing.values()}
+        for ended in (each for each in (earlier, rule) if each.name not in names):
+            delivery_failure(tenant, ended).clear()
 
     async def forget_changed(self, tenant: str, documents: DocumentStore) -> None:
         """End the failures of rules that were changed or removed, also through another server."""

@@ -33,9 +33,8 @@ def parse_variables(text: str) -> dict[str, str]:
         if found := _VARIABLE.fullmatch(line.strip()):
             values[found[1]] = found[3] if found[2] else found[3].rstrip()
             continue
-        with suppress(
-            yaml.YAMLError, ConfigError
-        ):  # a camera that needs the line names its variable
+        # A camera that needs an unreadable line names its variable.
+        with suppress(yaml.YAMLError, ConfigError):
             if isinstance(pairs := parse_yaml(line.strip()), dict):
                 values |= {name: each for name, each in pairs.items() if isinstance(each, str)}
     return values
