@@ -10,6 +10,7 @@ from kilocam.recording.log.disk_timeout import TimeoutExecutor
 from kilocam.recording.log.file_names import FileName
 from kilocam.recording.log.maintain.compaction import Compactor
 from kilocam.recording.log.maintain.expiry_queue import ExpiryQueue
+from kilocam.recording.log.maintain.freed_space import FreedSpace
 
 LOCK_FILE = "retention.lock"
 
@@ -22,6 +23,7 @@ class PathRetention:
         self.files = ExpiryQueue(path)
         self.compactor = Compactor(path, disk, clock, self._is_taken)
         self.executor = TimeoutExecutor(hang_s, "log-retention-disk")
+        self.freed = FreedSpace(path, clock)
         self.lock = -1
         self.requested_bytes = 0
         """Free bytes that a writer with a full disk requested; 0 without a request."""

@@ -170,11 +170,11 @@ class Retention:
                 self._warn_of_clock(storages)
             if max_size is not None:
                 deleted += self._shrink(storages, max_size)
-            for disk, its_paths in disks:
-                deleted += self._keep_default_limit(disk, its_paths)
             for storage in storages:
                 deleted += self._make_room(storage)
                 self._remember(storage)
+            for disk, its_paths in disks:
+                deleted += self._keep_default_limit(disk, its_paths)
         for storage in self._paths:
             storage.reported_error = storage.error
         return deleted
@@ -328,7 +328,8 @@ class Retention:
     def _keep_default_limit(self, before: DiskUsage, storages: list[PathRetention]) -> list[Path]:
         """`before` is their disk before all deletions of this pass."""
         limit = self._default_limits[before.device]
-        deleted = self._shrink(storages, limit.follow(before))
+        max_size, is_in_doubt = limit.follow(before), any(e.freed.is_in_doubt for e in storages)
+        deleted = [] if is_in_doubt else self._shrink(storages, max_size)
         if sum(each.files.total for each in storages) < before.used_bytes:
             for after, _ in self._disks(storages):
                 limit.note_deletion(before, after)
@@ -369,13 +370,22 @@ class Retention:
             if space is None:
                 return deleted  # the request remains
             free, total = space
-            if free >= max(storage.requested_bytes, self._reserve(total)):
+            storage.freed.observe(free + storage.files.total)
+            lacking_bytes = max(storage.requested_bytes, self._reserve(total)) - free
+            if lacking_bytes <= 0:
                 break
+            is_trial = storage.freed.awaited_bytes >= lacking_bytes
+            if is_trial and not storage.freed.is_trial_due:
+                storage.freed.report(is_waiting=True)
+                return deleted
             if surplus := find_surplus([storage.files.imported], storage.files.total):
                 name, _ = surplus
             copied = self._oldest_copied(storage)
+            size = storage.files.size_of(copied or name)
             if not self._give_up(storage, copied or name, deleted, has_copy=copied is not None):
                 return deleted
+            storage.freed.note_deletion(size, is_trial=is_trial)
+        storage.freed.report(is_waiting=False)
         storage.requested_bytes = 0
         return deleted
 
