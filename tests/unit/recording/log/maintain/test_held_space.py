@@ -1,6 +1,5 @@
 """A full disk whose space does not come back when footage is deleted, or comes back late."""
 
-import os
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -73,7 +72,7 @@ class FullDisk(Disk):
 
     @property
     def stored_count(self) -> int:
-        return sum(name.endswith(".kcw") for name in os.listdir(self.path))
+        return len(list(self.path.glob("*.kcw")))
 
     @property
     def problems(self) -> list[str]:
