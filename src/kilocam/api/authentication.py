@@ -175,6 +175,8 @@ class CallerAuthenticator:
 
     def _admit(self, signed: Principal) -> Principal:
         if not signed.stamp:
+            if self._users is not None and self._users.is_paused(signed.tenant, signed.subject):
+                raise Unauthenticated("the token of this session is paused: sign in again")
             return signed
         if self._users is None:
             raise Unauthenticated("this server has no users: sign in with a token")

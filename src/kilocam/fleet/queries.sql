@@ -315,6 +315,22 @@ with recursive made(subject) as (
 select tenant, id, role, name, created as created_us, expires as expires_us, revoked as revoked_us
 from token where tenant = $1 and 'token/' || id in (select subject from made) order by created;
 
+-- name: tokens_of_provider_users
+-- The valid tokens that users of the OpenID provider have made, also by means of other tokens. Each
+-- works while the provider confirms its maker as an administrator. A user without a time has no limit.
+with recursive made(token, subject) as (
+  select id, 'token/' || id from token
+  where tenant = $1 and revoked is null and (expires is null or expires > now())
+  union
+  select made.token, e.actor from made
+  join fleet_event e on (e.tenant, e.aggregate, e.version) = ($1, made.subject, 1)
+  where made.subject like 'token/%'
+)
+select made.token, d.id as maker,
+  case when d.data->>'role' = 'admin' then (d.data->>'confirmed_until_us')::bigint else 0 end as until_us
+from made join document d on (d.tenant, d.kind, d.id) = ($1, 'user', substr(made.subject, 6))
+where made.subject like 'user/%' and d.data->>'kind' = 'oidc';
+
 -- name: removed_cameras
 -- The removed cameras of the tenant $1, or of all, with their last addresses and their names, which
 -- are in documents of the kind $2.

@@ -7,6 +7,9 @@ Valid tokens are cached for 30 s. Other API servers report a revoked token soone
 database does not answer, cached tokens stay valid for up to an hour. So `run` looks for revocations
 also of tokens that are not in use. The cache holds 10,000 tokens and drops the one that was used
 longest ago.
+
+A token of a user of the OpenID provider is *paused* while the provider does not confirm that user
+as an administrator. It is not revoked, as a refusal may be the mere end of a session there.
 """
 
 import hashlib
@@ -52,6 +55,10 @@ _log = logging.getLogger(__name__)
 
 _PREFIX = "kct"
 _REVOKED = "the token was revoked: make a new one"
+_PAUSED = (
+    "the token is paused, as the sign-in provider does not confirm its maker as an administrator: "
+    "ask that user to sign in again, or make a new token"
+)
 _CACHE_US = 30_000_000
 _OFFLINE_CACHE_US = HOUR_US
 _RECHECK_S = 10
@@ -66,6 +73,14 @@ class _CachedToken:
     checked_us: int
 
 
+@dataclass(frozen=True, slots=True)
+class _Maker:
+    """The user of the OpenID provider who has made a token, and until when it works."""
+
+    user: str
+    until_us: int | None
+
+
 class TokenStore:
     """The tokens of all tenants; `SYSTEM`'s reach every tenant."""
 
@@ -77,6 +92,8 @@ class TokenStore:
         """Tokens known to be revoked; a lookup under way must not cache them again."""
         self._used_us: dict[tuple[str, str], int] = {}
         """When each valid token was last used here, if within an hour."""
+        self._makers: dict[str, dict[str, _Maker]] = {}
+        """By tenant and token."""
 
     async def create(
         self,
@@ -129,6 +146,14 @@ class TokenStore:
         row = await fetch_tenant_row(self._database, _SQL["token"], tenant, token)
         return None if row is None else _token(row)
 
+    async def find_working(self, tenant: str, token: str) -> Token | None:
+        """The token with this id, unless it is revoked or paused."""
+        found = await self.describe(tenant, token)
+        if found is None or found.revoked_us is not None:
+            return None
+        await self.reload_makers(tenant)
+        return None if self.is_paused(tenant, token) else found
+
     async def list(
         self, tenant: str, *, cursor: str | None = None, limit: int = 100
     ) -> ListPage[Token]:
@@ -167,13 +192,14 @@ class TokenStore:
         """Check a token; the database is asked if the last check is older than `max_age_us`.
 
         Raises:
-            Unauthenticated: it is malformed, unknown, expired or revoked.
+            Unauthenticated: it is malformed, unknown, expired, revoked or paused.
             FleetUnavailable: the database does not answer, and no check succeeded within an hour.
         """
         digest = hash_secret(bearer)
         now = self._clock.monotonic_us()
         cached = self._cache.get(digest)
-        if cached is None or now - cached.checked_us > min(max_age_us, _OFFLINE_CACHE_US):
+        is_old = cached is None or now - cached.checked_us > min(max_age_us, _OFFLINE_CACHE_US)
+        if cached is None or is_old or self.is_paused(cached.token.tenant, cached.token.id):
             try:
                 cached = _CachedToken(await self._look_up(bearer), now)
                 if (cached.token.tenant, cached.token.id) not in self._revoked:
@@ -190,6 +216,8 @@ class TokenStore:
         self._used_us[token.tenant, token.id] = now
         if token.expires_us is not None and token.expires_us <= self._clock.wall_us():
             raise Unauthenticated("the token has expired: make a new one")
+        if self.is_paused(token.tenant, token.id):
+            raise Unauthenticated(_PAUSED)
         return token
 
     async def _look_up(self, bearer: str) -> Token:
@@ -206,7 +234,25 @@ class TokenStore:
             )
         if row["revoked_us"] is not None:
             raise Unauthenticated(_REVOKED)
+        await self.reload_makers(tenant)
         return _token(row)
+
+    async def reload_makers(self, tenant: str) -> None:
+        """Read what `is_paused` needs. Each lookup of a token does so, and each change of users."""
+        if tenant != SYSTEM:  # it has no users
+            rows = await fetch_tenant_rows(self._database, _SQL["tokens_of_provider_users"], tenant)
+            self._makers[tenant] = {e["token"]: _Maker(e["maker"], e["until_us"]) for e in rows}
+
+    def is_paused(self, tenant: str, token: str) -> bool:
+        """Whether the OpenID provider does not confirm the token's maker; it needs no database."""
+        maker = self._makers.get(tenant, {}).get(token)
+        return bool(
+            maker and maker.until_us is not None and maker.until_us <= self._clock.wall_us()
+        )
+
+    def makers(self, tenant: str) -> set[str]:
+        """The ids of the users of the OpenID provider who have valid tokens."""
+        return {each.user for each in self._makers.get(tenant, {}).values()}
 
     def is_revoked(self, tenant: str, token: str) -> bool:
         """Whether this process knows of a revocation. From now on `run` looks for one."""

@@ -42,6 +42,7 @@ def list_(*, tenant: str | None, client: ApiClient) -> None:
     """List the tokens of a tenant with their ids, not the tokens themselves."""
     for item in client.pages("/v1/tokens", tenant=tenant):
         state = "revoked" if item["revoked"] else f"until {item['expires'] or 'revoked'}"
+        state = "paused" if item.get("paused") else state
         click.echo(f"{item['id']}  {item['role']:9} {state:34} {one_line(item['name'])}")
 
 

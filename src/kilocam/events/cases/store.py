@@ -97,8 +97,7 @@ class CaseStore:
         """Whether the author of a link is still permitted; true if it is no user or token."""
         kind, _, id_ = link.author_subject.partition("/")
         if kind == "token":
-            token = await self.tokens.describe(link.author_tenant, id_)
-            return token is not None and token.revoked_us is None
+            return await self.tokens.find_working(link.author_tenant, id_) is not None
         if kind != "user":
             return True
         if (user := self.users.principal(link.author_tenant, id_)) is None:

@@ -169,8 +169,8 @@ class LongCalls:
         tenant, subject = record.actor["tenant"], record.actor["subject"]
         kind, _, id_ = subject.partition("/")
         if kind == "token":
-            token = await self.tokens.describe(tenant, id_)
-            return token.principal if token and token.revoked_us is None else None
+            token = await self.tokens.find_working(tenant, id_)
+            return token.principal if token else None
         if kind != "user":
             role, operated = Role(record.actor["role"]), _central_actor(record).operated
             name = record.actor.get("name", "")

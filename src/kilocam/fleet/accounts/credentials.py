@@ -64,7 +64,12 @@ class Credentials:
     def find_invited(self, invitation: str) -> tuple[str, User]:
         """Tenant and user of a valid invitation; raises `Unauthenticated`."""
         tenant, id_, *_ = f"{invitation}.".split(".")
-        return tenant, self._check_invitation(self._directory.users(tenant).get(id_), invitation)
+        user = self._check_invitation(self._directory.users(tenant).get(id_), invitation)
+        if self._directory.is_paused(tenant, user.invited_by):
+            raise Unauthenticated(
+                "this invitation is paused until its maker signs in again: ask for a new one"
+            )
+        return tenant, user
 
     def _check_invitation(self, user: User | None, invitation: str) -> User:
         given = hash_secret(invitation.rpartition(".")[2])

@@ -162,6 +162,23 @@ class UserDirectory:
             return None
         return self._permissions(tenant, user)
 
+    def is_paused(self, tenant: str, subject: str) -> bool:
+        """Whether the sessions of a token pause, and the invitations by a token or a user.
+
+        They need the OpenID provider to confirm their maker as an administrator.
+        """
+        kind, _, id_ = subject.partition("/")
+        if kind == "token":
+            return self._fleet.tokens.is_paused(tenant, id_)
+        user = self.users(tenant).get(id_) if kind == "user" else None
+        if user is None or user.kind != "oidc":
+            return False
+        return user.role != "admin" or not user.is_confirmed(now_us())
+
+    def token_makers(self, tenant: str) -> set[str]:
+        """The ids of the users of the OpenID provider who have tokens."""
+        return self._fleet.tokens.makers(tenant)
+
     def _permissions(self, tenant: str, user: User) -> Principal:
         known = self._principals[tenant]
         if user.id not in known:
@@ -322,6 +339,8 @@ class UserDirectory:
                 copy.removed = {e.id: e for e in await self._documents.list(tenant, RemovedUser)}
                 copy.cameras = {e.id: e for e in await self._documents.list(tenant, CameraDetails)}
                 copy.time_zone = await self._documents.get_or(tenant, ChosenTimeZone())
+                if any(each.kind == "oidc" for each in copy.users.values()):
+                    await self._fleet.tokens.reload_makers(tenant)
             if copy != self._tenants.get(tenant, _EMPTY) or not self._is_saved:
                 self._tenants[tenant] = copy
                 self._principals.pop(tenant, None)

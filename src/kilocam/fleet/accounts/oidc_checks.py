@@ -1,6 +1,6 @@
 """Asks the OpenID provider whether it still knows its users, and in which groups they are.
 
-Messages and links work without a session, so they end only if somebody asks.
+Messages, links and API tokens work without a session, so they end only if somebody asks.
 """
 
 import logging
@@ -164,8 +164,9 @@ class ProviderChecker:
         users, now_us = self.directory.users(tenant).values(), self.clock.wall_us()
         paused = [each for each in users if each.enabled and not each.is_confirmed(now_us)]
         receivers = await self.list_receivers(tenant) if paused else ()
+        affected = self.directory.token_makers(tenant).union(receivers)
         failure = LastingFailure("alerts_paused", "outputs", tenant=tenant, after_s=0)
-        if names := sorted(each.name for each in paused if each.id in receivers):
+        if names := sorted(each.name for each in paused if each.id in affected):
             detail = f"the sign-in provider does not confirm {', '.join(names)}"
             failure.report(detail, valid_s=_CHECK_US / SECOND_US)
         else:

@@ -15,9 +15,10 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from testlib.clock import FakeClock
 from tests.fakes.whole_api import ok
 
-from kilocam.core import DAY_US, HOUR_US, now_us
+from kilocam.core import DAY_US, HOUR_US, SystemClock, now_us
 from kilocam.core.failures import current_failures
 from kilocam.core.settings import OidcSettings
+from kilocam.fleet import TokenStore, Unauthenticated
 from kilocam.fleet.accounts.oidc_provider import OidcProvider, ProviderFailed
 from kilocam.run.supervisor.logging_setup import redact
 
@@ -289,3 +290,52 @@ async def test_offline_access_is_asked_for_unless_the_provider_refuses_it(api, p
         answer = await ann.get("/v1/session/oidc/callback", params=back)
         asked = query_of(answer)
         assert asked.get("scope") == ("openid profile email" if is_first else None)
+
+
+async def make_token(api, maker):
+    """A client with a new token of an administrator."""
+    made = ok(await maker.post("/v1/tokens", json={"role": "admin"}))
+    client = api.client()
+    client.headers["Authorization"] = f"Bearer {made['token']}"
+    return client, made
+
+
+@pytest.mark.parametrize("change", ["refused", "without role", "demoted", "unconfirmed"])
+async def test_tokens_and_invitations_pause_with_their_maker(api, provider, change):
+    ann, browser, users = api.client(), api.client(), api.stores.users
+    await provider.sign_in(ann, {"groups": ["it"], "name": "Ann"}, refresh="first")
+    checks = Checks(api, provider)
+    ann_id = checks.ann.id
+    own, made = await make_token(api, ann)
+    second, _ = await make_token(api, own)
+    foreign, _ = await make_token(api, api.admin())
+    ok(await browser.post("/v1/session", json={"token": made["token"]}))
+    invitation = ok(await own.post("/v1/users", json={"name": "Eve", "role": "admin"}))
+    invited = {"invitation": invitation["link"].rpartition("/")[2]}
+    other_process = TokenStore(api.stores.database, SystemClock())
+
+    async def statuses():
+        return [(await e.get("/v1/cameras")).status_code for e in (own, second, browser, foreign)]
+
+    assert await statuses() == [200] * 4
+    if change == "refused":
+        await checks.run(400, {"error": "invalid_grant"})
+        assert "Ann" in paused_alerts()[0]
+    elif change == "without role":
+        await checks.renew(groups=["guests"])
+    else:
+        fields = {"role": "viewer"} if change == "demoted" else {"confirmed_until_us": now_us()}
+        await users.change("default", ann_id, lambda user: user.replace(**fields))
+    assert await statuses() == [401, 401, 401, 200]
+    assert (await api.client().post("/v1/session", json={"token": made["token"]})).is_error
+    assert (await api.client().post("/v1/session/invitation", json=invited)).status_code == 401
+    with pytest.raises(Unauthenticated, match="sign in again"):
+        await other_process.find_token(made["token"])
+    assert await other_process.find_working("default", made["id"]) is None
+    listed = ok(await foreign.get("/v1/tokens"))["items"]
+    assert sorted(each["paused"] for each in listed) == [False, True, True]
+
+    await provider.sign_in(api.client(), {"groups": ["it"]}, refresh="again")
+    assert await statuses() == [200] * 4
+    assert await other_process.find_token(made["token"])
+    ok(await api.client().post("/v1/session/invitation", json=invited))

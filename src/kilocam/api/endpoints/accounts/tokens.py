@@ -46,6 +46,9 @@ class TokenOut(ApiModel):
     created: str
     expires: str | None
     revoked: str | None
+    paused: Annotated[
+        bool, Field(description="The OpenID provider does not confirm its maker as administrator.")
+    ] = False
 
 
 class NewTokenOut(TokenOut):
@@ -121,7 +124,9 @@ class TokenEndpoints(EndpointSet):
     async def list(self, caller: Caller, given: ListTokens) -> TokenList:
         """A page of the tenant's tokens."""
         page = await self._tokens.list(caller.tenant, cursor=given.cursor, limit=given.limit)
-        return TokenList(items=[token_out(t) for t in page.items], next_cursor=page.next_cursor)
+        paused = partial(self._tokens.is_paused, caller.tenant)
+        items = [token_out(each, is_paused=paused(each.id)) for each in page.items]
+        return TokenList(items=items, next_cursor=page.next_cursor)
 
     @endpoint(
         name="revoke_token",
@@ -141,7 +146,7 @@ class TokenEndpoints(EndpointSet):
             raise
 
 
-def token_out(token: Token) -> TokenOut:
+def token_out(token: Token, *, is_paused: bool = False) -> TokenOut:
     """A token in the form of the API."""
     return TokenOut(
         id=token.id,
@@ -151,4 +156,5 @@ def token_out(token: Token) -> TokenOut:
         created=format_time(token.created_us),
         expires=None if token.expires_us is None else format_time(token.expires_us),
         revoked=None if token.revoked_us is None else format_time(token.revoked_us),
+        paused=is_paused,
     )

@@ -58,7 +58,7 @@ export function PeopleSettings() {
     user.role && Object.fromEntries(ROLES)[user.role],
     ...user.grants.flatMap(({ groups = [], cameras = [] }) => [...groups, ...cameras.map(nameOf)]),
     !user.role && !user.grants.length && t("No cameras yet"),
-    !user.confirmed && t("Messages pause until the next sign-in"),
+    !user.confirmed && t("Messages and tokens pause until the next sign-in"),
     user.invited_until && t("Invited"),
     !user.enabled && t("Disabled"),
   ];
