@@ -72,8 +72,13 @@ class PlanResult:
         return is_mostly_erased(self.coverage)
 
     @property
+    def is_mostly_unanalysed(self) -> bool:
+        """Whether too little was seen for a denial, and footage exists that was not analysed."""
+        return is_mostly_unseen(self.coverage) and lacks_analysis(self.coverage)
+
+    @property
     def blind_text(self) -> str:
-        """The sentence that comes before a denial if too little was seen for one; else empty."""
+        """The sentence that replaces a denial if too little was seen for one; else empty."""
         if self.is_mostly_erased:
             return translate("Footage of that time was erased, so I can't tell.")
         if self.is_unrecorded:
@@ -82,7 +87,8 @@ class PlanResult:
                 where=f" {self.where}".rstrip(),
                 when=f" {self.when}".rstrip(),
             )
-        if self.from_us is not None and is_mostly_unseen(self.coverage):
+        has_time = self.from_us is not None
+        if self.is_mostly_unanalysed or (has_time and is_mostly_unseen(self.coverage)):
             return translate("Most of that time was not recorded or not analysed, so I can't tell.")
         return ""
 

@@ -106,7 +106,7 @@ def format_answer(found: PlanResult) -> tuple[str, list[Event]]:
             text = _at_least(text, is_exact=not found.is_minimum)
         elif count:
             more.append(translate("{count} still there.", count=count))
-        elif not found.is_minimum:
+        elif not (found.is_minimum or found.is_mostly_unanalysed):
             more.append(translate("None was seen in the last half minute."))
     if found.plan.is_uncertain and found.plan.intent is Intent.WHICH_CAMERA:
         text = translate("Perhaps {cameras}", cameras=text)
@@ -151,6 +151,10 @@ def _answer_none(found: PlanResult) -> str:
         has_rest = found.has_all and any(each.recorded for each in found.coverage)
         rest = translate("I found no match in the remaining footage.") if has_rest else ""
         return _with_missing(found, found.blind_text, rest)
+    plan = replace(found.plan, looks=(), body_styles=())  # nothing was there to recognise
+    limits = describe_word_limits(plan, has_matches=False)
+    if found.blind_text:
+        return join_parts(found.blind_text, found.missing_text, *limits)
     scope = describe_scope(found if found.cameras else replace(found, when=""))
     thing = describe_subject(found.plan, 1)
     none = _NO_NEIGHBOUR if found.plan.neighbour else _NONE_FOUND[detection_verb(found)]
@@ -164,14 +168,8 @@ def _answer_none(found: PlanResult) -> str:
     if found.from_us is None:
         start = format_clock(found.checked_us[0])
         doubts.append(translate("I checked back to {time}, so this is not proven.", time=start))
-    plan = replace(found.plan, looks=(), body_styles=())  # nothing was there to recognise
-    return join_parts(
-        found.blind_text,
-        text,
-        found.missing_text,
-        *(mark_doubt(Doubt.COVERAGE, each) for each in doubts),
-        *describe_word_limits(plan, has_matches=False),
-    )
+    marked = (mark_doubt(Doubt.COVERAGE, each) for each in doubts)
+    return join_parts(text, found.missing_text, *marked, *limits)
 
 
 def _is_doubted(found: PlanResult, events: Sequence[Event]) -> bool:
@@ -232,10 +230,11 @@ def _answer_any(found: PlanResult) -> tuple[str, list[Event]]:
     has_several = len(plan.class_names) > 1 or bool(plan.together)
     text = _describe_each_class(found) if has_several else _describe_presence(found)
     is_gone = plan.present and not count_present(found)
+    may_deny = not (found.is_minimum or found.is_mostly_unanalysed)
     if plan.together:
         text = translate("Perhaps. {answer} I can't tell whether they were together.", answer=text)
     # A sign that does not change is not read again.
-    elif is_gone and plan.class_names != ("text",) and not found.is_minimum:
+    elif is_gone and plan.class_names != ("text",) and may_deny:
         text = translate("None now. Earlier: {answer}", answer=text)
         text = text if _ends_unseen(found) else mark_verdict("no", text)
         text = translate("Perhaps {answer!l}", answer=text) if plan.is_uncertain else text
@@ -256,7 +255,7 @@ def _describe_each_class(found: PlanResult) -> str:
         labels = stored_labels([kind])
         many = sum(each.label in labels for each in found.events)
         things = name_class(kind, many)
-        if many or not found.is_minimum:
+        if many or not (found.is_minimum or found.blind_text):
             parts.append(f"{many} {things}" if many else translate("no {things}", things=things))
     counts = add_limits(join_words(parts), found.plan)
     if found.is_minimum:

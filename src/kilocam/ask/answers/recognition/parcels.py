@@ -30,7 +30,7 @@ def describe_parcels(finder: EventFinder, found: PlanResult) -> tuple[str, Seque
     if not found.events:
         text = translate("{what!c}: not seen{where}{when}.", what=what, **describe_scope(found))
         lead = translate("I can't tell.") if 2 * since_us > from_us + to_us else found.blind_text
-        return join_parts(lead, mark_verdict("no", text), *notes, _describe_method()), ()
+        return join_parts(lead or mark_verdict("no", text), *notes, _describe_method()), ()
     occasions = [
         Occasion(
             Span(start_us=e.start_us, end_us=e.start_us), [e], e.camera * bool(plan.cameras[1:])
