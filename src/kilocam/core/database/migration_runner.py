@@ -30,6 +30,8 @@ from kilocam.core.database.transaction import map_driver_errors
 
 _FILE = re.compile(r"(\d{4})_([a-z0-9_]+)\.sql")
 _LOCK = 0x6B_63_61_6D  # "kcam"
+_LIMITS = PoolLimits(statement_s=6 * 3600.0)
+"""A file may rewrite the events of a large fleet. One that is cut off would begin anew for ever."""
 _LOCK_WAIT = "2s"
 """Time limit for table locks, held for example by `pg_dump`. Later users of the table wait behind
 us."""
@@ -113,7 +115,7 @@ async def migrate(url: str, location: SchemaLocation, migrations: Sequence[Migra
         DatabaseUnavailable: the database cannot be reached.
         StatementTimeout: another program locks a table that a file changes; try again.
     """
-    connection = await connect(url, "kilocam-migrate", PoolLimits(statement_s=600.0))
+    connection = await connect(url, "kilocam-migrate", _LIMITS)
     with using_connection(connection, url):
         await connection.execute(f"set role {OWNER}")
         await connection.execute(_VERSIONS)

@@ -40,7 +40,7 @@ $$;
 alter table event no force row level security, disable trigger count_updated_new,
   disable trigger count_updated_old;
 alter table contribution no force row level security;
-with found as (
+with found as materialized (
   select e.tenant, e.id, e.start, (
     select list_moves(
       jsonb_agg(jsonb_build_array(c.still, (extract(epoch from c.first) * 1000000)::bigint,
@@ -50,7 +50,8 @@ with found as (
     from contribution c
     where c.tenant = e.tenant and c.event = e.id and c.sense in ('seen', 'sought')
       and c.start between e.start - interval '1 minute' and e.ends
-      and (not c.still or c.last - c.first > interval '10 s')) as moves
+      and (not c.still or c.last - c.first > interval '10 s')
+    having count(*) > 0) as moves
   from event e
   where (e.still or e.ends - e.start > interval '1 minute') and e.class in ('vehicle', 'car', 'truck',
     'bus', 'train', 'boat', 'bicycle', 'motorcycle', 'backpack', 'suitcase', 'handbag')
