@@ -215,7 +215,8 @@ def test_viewer_is_told_why_a_turned_camera_shows_nothing(site, tmp_path):
                 expect(button(operator, "The masks fit this view")).to_be_visible()
                 viewer.screenshot(path=tmp_path / "viewer.png")
                 operator.screenshot(path=tmp_path / "operator.png")
-                admin.go_to_preset(id="gate", preset=admin.list_presets(id="gate").items[-1].preset)
+                way_back = admin.list_presets(id="gate")["items"][-1]
+                admin.go_to_preset(id="gate", preset=way_back["preset"])
                 expect(hidden).to_have_count(0)
         finally:
             admin.remove_rule(id="gate", name="window")

@@ -36,7 +36,7 @@ export function TurnedAwayNote({ id, at }: { id: string; at?: number }) {
   if (!time || (!isOperator && at === undefined)) return null;
   const confirm = attempt(() => api("confirm_masks", { id }).then(reload));
   return (
-    <section class="card" role="status">
+    <section class="card padded form" role="status">
       <p>{isOperator ? t("The camera is turned away from its masks, so viewers get no picture.") : HIDDEN}</p>
       {isOperator && at === undefined && !time.end && (
         <button onClick={confirm}>{t("The masks fit this view")}</button>
