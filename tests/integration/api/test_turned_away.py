@@ -118,6 +118,13 @@ async def test_viewers_get_no_event_of_that_time(api):
     assert len(ok(await api.admin().get("/v1/events"))["items"]) == 3
 
 
+async def test_start_of_the_present_view_is_known_before_the_first_mask(api):
+    assert ok(await api.admin().get(f"{URL}/turned-away"))["view_since"] is None
+    await ViewStore(api.stores.database).change(GATE, lambda history: history.shift(T0))
+    found = ok(await api.admin().get(f"{URL}/turned-away"))
+    assert (found["items"], found["view_since"]) == ([], format_time(T0))
+
+
 async def test_times_apply_after_a_restart_without_the_database(api):
     await turn_for_a_while(api)
     restarted = MaskAccess(AsyncMock(side_effect=FleetUnavailable("")), api.installation.data.masks)

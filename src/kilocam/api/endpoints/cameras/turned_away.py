@@ -24,6 +24,14 @@ class TurnedAwayOut(ApiModel):
 class TurnedAwayList(WholeList[TurnedAwayOut]):
     """The times, oldest first."""
 
+    view_since: Annotated[
+        str | None,
+        Field(
+            description="When the camera got its present view; null if it was never turned. A new "
+            "mask counts for this view, so draw it on no earlier picture."
+        ),
+    ] = None
+
 
 class TurnedAwayEndpoints(EndpointSet):
     """The endpoints."""
@@ -53,7 +61,8 @@ class TurnedAwayEndpoints(EndpointSet):
                 )
                 for start_us, end_us in history.turned_away(masks_us)
                 if end_us > after_us
-            ]
+            ],
+            view_since=format_time(history.arrived_us) if history.arrived_us else None,
         )
 
     @endpoint(

@@ -3,11 +3,13 @@ import { useEffect, useState } from "preact/hooks";
 import { api, iso } from "../api";
 import { CountList } from "../operations";
 import { Kind, Point, Rule, hasHits } from "./kinds";
-import { isTurnedSince } from "./turnedSince";
 import { midnight } from "../format";
+import { t } from "../i18n";
+import { announce } from "../ui/Dialog";
 import { useLoad } from "../ui/useLoad";
 
 const COUNT_MS = 10_000;
+const TURNS_MS = 1000;
 
 /** `corner` is the chosen point, and `rule` the stored rule that the draft replaces. A new one begins with `classes`. */
 export type Draft = { kind: Kind; points: Point[]; corner: number; rule?: Rule; classes?: string[] };
@@ -40,8 +42,15 @@ export function useRules(id: string, { at, isLive, goLive }: ShownPicture): Rule
   }, [data]).data;
   const fitPicture = !data?.rotated || at === undefined || at >= Date.parse(data.rotated);
   const masksFootage = draft?.kind === "mask" && !isLive && at !== undefined;
-  const turns = useLoad(async () => (masksFootage ? (await api("list_turned_away", { id })).items : []), [id, masksFootage]);
-  const needsLive = !!draft && !isLive && (!fitPicture || (masksFootage && isTurnedSince(turns.data ?? [], at!)));
-  useEffect(() => void (needsLive && goLive()), [needsLive]);
+  const loadView = async () => (masksFootage ? (await api("list_turned_away", { id })).view_since : null);
+  const viewSince = useLoad(loadView, [id, masksFootage], masksFootage ? TURNS_MS : 0).data;
+  // A mask counts for the view that the camera has when it is saved, so it must be drawn on that view.
+  const showsOtherView = masksFootage && !!viewSince && at < Date.parse(viewSince);
+  const needsLive = !!draft && !isLive && (!fitPicture || showsOtherView);
+  useEffect(() => {
+    if (!needsLive) return;
+    goLive();
+    announce(t("The camera was turned after that moment, so draw on its live picture."));
+  }, [needsLive]);
   return { rules, counts, isLoaded: !!data, fitPicture, draft, draw, reload };
 }
