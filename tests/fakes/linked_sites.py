@@ -49,7 +49,7 @@ class FakeSite:
         self.name, self.api, self._centre = name, api, centre
         self.settings = api.installation.settings.edge
         self.limiter = _FreezingLimiter(self.settings.rate * 1000)
-        self._machine = str(uuid4())
+        self.machine = str(uuid4())
         self._dialling = None
 
     async def linked(self) -> LinkedSite:
@@ -65,7 +65,7 @@ class FakeSite:
             {"id": each.id, "state": "recording", "hides": masks.get(each.id, [])}
             for each in await fleet.camera_names(edge.tenant)
         ]
-        body = {"machine": self._machine, "cameras": cameras}
+        body = {"machine": self.machine, "cameras": cameras}
         body |= {"allow": edge.allow, "events": edge.events, **changes}
         headers = {"Authorization": f"Bearer {edge.token}"}
         ok(await self._centre.client().post("/v1/site/report", json=body, headers=headers))

@@ -3,12 +3,12 @@
 import asyncio
 import time
 from collections import defaultdict
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import ClassVar
 
-from kilocam.core import SITE_SCHEME, KilocamError
+from kilocam.core import SITE_SCHEME, KilocamError, group_values
 from kilocam.core.cache import Cache
 from kilocam.core.database import TenantDatabase
 from kilocam.core.database.named_queries import load_queries
@@ -16,6 +16,7 @@ from kilocam.core.settings.site import SiteAllowance, SiteEventMode
 from kilocam.fleet.documents import Document, DocumentStore
 from kilocam.fleet.errors import FleetNotFound
 from kilocam.fleet.event_sourcing import fetch_tenant_rows, tenant_transaction
+from kilocam.fleet.views.store import SITE_MASK_NAME
 
 _SQL = load_queries("kilocam.fleet", "site_cameras.sql")
 _FRESH_S = 5.0
@@ -36,6 +37,8 @@ class LinkedSite:
     """Their ids on this server."""
     removed: frozenset[str] = frozenset()
     """Those of `cameras` of which a region has only events and footage left."""
+    masks_us: Mapping[str, Sequence[int]] = field(default_factory=dict, compare=False)
+    """When each mask that only this server has was saved, by camera."""
 
 
 class _SiteTerms(Document):
@@ -155,21 +158,28 @@ class SiteDirectory:
                 stored = await transaction.fetch(_SQL["site_terms"], tenant, _SiteTerms.KIND)
                 has_region = any(row["data"].get("events") == "stay" for row in stored)
                 removed = await by_site("removed_site_cameras") if has_region else {}
+                ids = [id_ for each in (*cameras.values(), *removed.values()) for id_ in each]
+                masks = await transaction.fetch(_SQL["masks_of_sites"], tenant, ids) if ids else []
         except FleetNotFound:
             return ()
         terms = defaultdict(_SiteTerms, {row["id"]: _SiteTerms(**row["data"]) for row in stored})
         active = {row["id"] for row in stored if row["has_token"]}
+        masks_us = group_values(
+            (e["camera"], e["updated_us"]) for e in masks if not SITE_MASK_NAME.fullmatch(e["name"])
+        )
 
         def site(name: str) -> LinkedSite:
             events = terms[name].events
             gone = frozenset(removed.get(name, ()) if events == "stay" else ())
+            own = gone.union(cameras.get(name, ()))
             return LinkedSite(
                 tenant=tenant,
                 name=name,
                 allow=terms[name].allow if name in active else "none",
                 events=events,
-                cameras=gone.union(cameras.get(name, ())),
+                cameras=own,
                 removed=gone,
+                masks_us={id_: masks_us[id_] for id_ in own & masks_us.keys()},
             )
 
         return tuple(map(site, sorted(cameras.keys() | active)))

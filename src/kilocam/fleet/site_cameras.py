@@ -4,8 +4,7 @@ The address of such a camera looks like `site://north/gate`; no recorder here co
 footage stays at the site until somebody fetches a range.
 """
 
-import re
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from itertools import chain, count
@@ -14,7 +13,6 @@ from typing import Any
 from kilocam.core import HOUR_US, SITE_SCHEME, CameraKey, check_id, now_us, url_scheme
 from kilocam.core.database import TenantDatabase
 from kilocam.core.database.named_queries import load_queries
-from kilocam.core.types.turned_away import TimeRanges
 from kilocam.fleet.camera_details import CameraDetails
 from kilocam.fleet.errors import FleetConflict, FleetNotFound, InvalidFleetRequest
 from kilocam.fleet.event_sourcing import (
@@ -26,13 +24,12 @@ from kilocam.fleet.event_sourcing import (
 from kilocam.fleet.fleet import Fleet
 from kilocam.fleet.removed_cameras import RemovedCameraId
 from kilocam.fleet.types import CameraChange, CameraInput
-from kilocam.fleet.views.store import ViewStore
+from kilocam.fleet.views.history import ViewHistory
+from kilocam.fleet.views.store import SITE_MASK_NAME
 
 _SQL = {**load_queries("kilocam.fleet"), **load_queries("kilocam.fleet", "site_cameras.sql")}
 
 _MAX_RANGE_US = HOUR_US
-SITE_MASK_NAME = re.compile(r"site-\d+")
-"""Names of rules that were copied from a site."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -84,7 +81,6 @@ class SiteCameras:
         self._fleet = fleet
         self._site_masks: dict[tuple[str, str], Sequence[Mapping[str, Any]]] = {}
         """Masks and blurs that sites reported last, by tenant and camera."""
-        self._site_turns: dict[tuple[str, str], TimeRanges] = {}
         self._site_rotations: dict[tuple[str, str], int] = {}
 
     async def sync_cameras(
@@ -148,15 +144,10 @@ class SiteCameras:
         self._site_masks = {
             key: rules for key, rules in self._site_masks.items() if tenant not in (None, key[0])
         }
-        self._site_turns = {k: v for k, v in self._site_turns.items() if k in self._site_masks}
 
-    async def sync_turns(self, tenant: str, camera: str, times: TimeRanges) -> None:
-        """Store the times at which the camera of a site was turned away from its masks."""
-        if self._site_turns.get((tenant, camera)) != times:
-            await ViewStore(self._database).change(
-                CameraKey(tenant, camera), lambda history: history.replace(of_site=times)
-            )
-            self._site_turns[tenant, camera] = times
+    async def store_views(self, key: CameraKey, edit: Callable[[ViewHistory], ViewHistory]) -> None:
+        """Change the copy of a site's view history. Only the site shortens or corrects it."""
+        await self._fleet.documents.change_or(key.tenant, ViewHistory(id=key.camera), edit)
 
     async def sync_masks(
         self,

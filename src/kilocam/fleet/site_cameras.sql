@@ -24,6 +24,11 @@ where tenant = $1 and starts_with(url, $2)
   and id = split_part(url, '/', 3) || '-' || split_part(url, '/', 4)
 group by 1;
 
+-- name: masks_of_sites
+-- The masks of the cameras of some sites, with the times at which they were saved.
+select camera, name, updated as updated_us from rule
+where tenant = $1 and camera = any($2::text[]) and definition->>'kind' = 'mask' order by camera, name;
+
 -- name: site_terms
 -- What sites have reported about themselves. A site whose tokens are all revoked is retired.
 select id, data,

@@ -22,7 +22,6 @@ from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import CameraRuleStore, DocumentStore
 from kilocam.fleet.fleet import load_cameras_without_address
 from kilocam.fleet.site_cameras import find_last_added_camera, load_switches
-from kilocam.fleet.views.store import ViewStore
 from kilocam.recording.log import Archive, coverage_records
 from kilocam.sites.central_client import CentralClient, UnknownCall
 from kilocam.sites.event_deliveries import Residency
@@ -75,21 +74,7 @@ class LocalSiteStatus:
 
     async def cameras(self) -> Sequence[Mapping[str, object]]:
         """The state of each camera, and the masks of all cameras, including removed ones."""
-        states = await self._with_rotations(await self._camera_states())
-        if not any(each["hides"] for each in states):
-            return states
-        try:
-            times = await ViewStore(self._database).turned_away(self._tenant)
-        except KilocamError:  # the central server keeps the old masks and times
-            return [{**each, "hides": None} for each in states if each["state"] != "removed"]
-        return [
-            {**each, "turned_away": times[str(each["id"])]} if each["id"] in times else each
-            for each in states
-        ]
-
-    async def _with_rotations(
-        self, states: Sequence[Mapping[str, object]]
-    ) -> Sequence[Mapping[str, object]]:
+        states = await self._camera_states()
         if all(each["hides"] is None for each in states):
             return states
         try:
@@ -227,6 +212,8 @@ def _retry_delay(task: str, *, is_reported: bool = True) -> RetryDelay:
 class SiteSync:
     """Reports the site's status to the central server, and uploads requested footage one by one.
 
+    The steps in `first` come before each report, which waits until they succeed.
+
     Attributes:
         masks_are_reported: set while the central server knows the current cameras and masks.
         may_upload: set while it does and no requested footage waits.
@@ -242,7 +229,9 @@ class SiteSync:
         machine: str,
         *,
         settings: EdgeSettings | None = None,
+        first: Sequence[Callable[[], Awaitable[None]]] = (),
     ) -> None:
+        self._first = first
         self._settings = settings or EdgeSettings()
         self._central = central
         self._status_source = status_source
@@ -293,9 +282,11 @@ class SiteSync:
     async def _report(self) -> None:
         """Report cameras and footage requests; receive new requests."""
         progress = [request.progress() for request in self._requests.values()]
+        cameras = [dict(each) for each in await self._status_source.cameras()]
+        rotations = {each["id"]: each.pop("rotation") for each in cameras if "rotation" in each}
         report = {
             "machine": self._machine,
-            "cameras": (cameras := await self._status_source.cameras()),
+            "cameras": cameras,
             "orders": progress,
             # Not the defaults: an older central server refuses fields that it does not know.
             **self._settings.model_dump(include={"allow", "events"}, exclude_defaults=True),
@@ -303,8 +294,11 @@ class SiteSync:
         # The central server would show areas whose masks it does not know yet.
         self.masks_are_reported.clear()
         self.may_upload.clear()
-        has_turns = any("turned_away" in each or "rotation" in each for each in cameras)
-        path = "/v1/site/turned-report" if has_turns else "/v1/site/report"
+        for step in self._first:
+            await step()
+        if rotations:
+            report["rotations"] = rotations
+        path = "/v1/site/rotated-report" if rotations else "/v1/site/report"
         answer = await self._central.post(path, report)
         self.masks_are_reported.set()
         for request in progress:

@@ -6,7 +6,7 @@ most. Requested footage goes before automatic uploads.
 
 import asyncio
 import logging
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Self
@@ -122,11 +122,18 @@ class CentralEventOutput(_CentralOutput):
     Args:
         central: the client of the central server.
         masks_reported: set while events may be sent (`SiteSync.masks_are_reported`).
+        report_views: sends the latest turns of cameras, which may hide the events.
     """
 
     max_batch = 200
 
-    def __init__(self, central: CentralClient, masks_reported: asyncio.Event) -> None:
+    def __init__(
+        self,
+        central: CentralClient,
+        masks_reported: asyncio.Event,
+        report_views: Callable[[], Awaitable[None]] | None = None,
+    ) -> None:
+        self._report_views = report_views
         self._central = central
         self._masks_reported = masks_reported
         self._is_older_until_s = 0.0
@@ -144,6 +151,8 @@ class CentralEventOutput(_CentralOutput):
         """Return once the central server has stored all events."""
         del after
         await self._masks_reported.wait()  # or viewers could see OCR text from masked areas
+        if self._report_views is not None:
+            await self._report_views()
         try:
             await self._send_read([dict(each.body) for each in items if not each.imported])
             if ranges := {each.imported for each in items if each.imported}:

@@ -12,10 +12,12 @@ from kilocam.core.types.api_model import ApiModel, Ids, Micro
 from kilocam.core.types.rotation import Rotation
 from kilocam.events.public_event import ReadSiteEventIn, SiteEventIn, TaggedSiteEventIn
 from kilocam.events.state_boxes.store import MAX_BOXES
+from kilocam.fleet.views.history import MAX_CHANGES, MOVING
 
 Count = Annotated[int, Field(ge=0, le=2**53)]
 Why = Annotated[str, AfterValidator(lambda text: text[:500])]
 """Cut, not refused: a long address in the text must not stop the reports of a site."""
+_TimedViews = tuple[tuple[Micro, Annotated[int, Field(ge=MOVING, le=2**53)]], ...]
 
 
 class SiteCameraIn(ApiModel):
@@ -39,16 +41,6 @@ class SiteCameraIn(ApiModel):
         list[dict[str, Any]] | None,
         Field(max_length=64, description="Masks and blurs. Null: unknown at the moment."),
     ] = None
-
-
-class TurnedSiteCameraIn(SiteCameraIn):
-    """A camera whose masks fit only together with its turns or its rotation."""
-
-    turned_away: Annotated[
-        tuple[tuple[Micro, Micro], ...],
-        Field(max_length=2000, description="The times at which `hides` did not fit."),
-    ] = ()
-    rotation: Annotated[Rotation, Field(description="Of the picture that `hides` is for.")] = 0
 
 
 class OrderProgress(ApiModel):
@@ -79,10 +71,38 @@ class SiteReport(SiteMessage):
     events: Annotated[SiteEventMode, Field(description="The site's `edge.events`.")] = "send"
 
 
-class TurnedSiteReport(SiteReport):
-    """It has a path of its own: a server that ignored its fields would misplace masks."""
+class RotatedSiteReport(SiteReport):
+    """It has a path of its own: a server that ignored the rotations would misplace masks."""
 
-    cameras: Annotated[Sequence[TurnedSiteCameraIn], Field(max_length=2000)]
+    rotations: Annotated[
+        dict[Ids, Rotation],
+        Field(max_length=10_000, description="By camera: of the picture that `hides` is for."),
+    ]
+
+
+def _check_arrival(changes: _TimedViews) -> _TimedViews:
+    if len(changes) == 1 or (changes and changes[-1][1] == MOVING):
+        raise ValueError("each move must be followed by a view")
+    return changes
+
+
+class SiteViews(SiteMessage):
+    """The views that a camera has had, as numbers. It begins with 0, and -1 is a move."""
+
+    machine: Annotated[UUID, Field(description="Random id of the machine.")]
+    camera: Ids
+    changes: Annotated[
+        _TimedViews,
+        Field(max_length=2 * MAX_CHANGES, description="From when it has which view."),
+        AfterValidator(_check_arrival),
+    ]
+    confirmed: Annotated[
+        _TimedViews,
+        Field(max_length=2 * MAX_CHANGES, description="When its masks were said to fit a view."),
+    ] = ()
+    masks_us: Annotated[
+        tuple[Micro, ...], Field(max_length=64, description="When each of its masks was saved.")
+    ] = ()
 
 
 class SiteOrderOut(ApiModel):

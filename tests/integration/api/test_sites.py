@@ -132,10 +132,10 @@ def _event(camera: str, at_us: int = 0) -> dict[str, Any]:
 
 
 async def test_rotation_of_a_camera_arrives_only_at_its_own_path(gateway: GatewayFixture) -> None:
-    report = _report("gate", hides=[], rotation=90)
+    report = _report("gate", hides=[]) | {"rotations": {"gate": 90}}
     async with await gateway.client("north") as north:
         assert (await north.post("/v1/site/report", json=report)).status_code == 422
-        assert (await north.post("/v1/site/turned-report", json=report)).is_success
+        assert (await north.post("/v1/site/rotated-report", json=report)).is_success
 
 
 async def test_site_changes_only_its_own_cameras(gateway: GatewayFixture) -> None:

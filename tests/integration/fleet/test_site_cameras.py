@@ -17,7 +17,6 @@ from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.linked_sites import SiteDirectory
 from kilocam.sites.receiving.receiver import SiteCameraIn, SiteReceiver, SiteReport
 from kilocam.sites.receiving.sharing import SiteCameraStatuses
-from kilocam.sites.uplink_messages import TurnedSiteCameraIn, TurnedSiteReport
 
 
 class NoRecorders:
@@ -112,8 +111,10 @@ async def test_masks_of_both_servers_follow_the_rotation_at_the_site(env: FleetF
     machine, corner = uuid4(), ((0.0, 0.0), (0.3, 0.0), (0.3, 0.1))
     mask = {"kind": "mask", "polygon": [*map(list, corner)]}
     for rotation in (0, 90, 270):
-        gate = TurnedSiteCameraIn(id="gate", hides=[rotate_rule(mask, rotation)], rotation=rotation)
-        await receiver.report(caller, TurnedSiteReport(machine=machine, cameras=[gate]))
+        gate = SiteCameraIn(id="gate", hides=[rotate_rule(mask, rotation)])
+        await receiver.report(
+            caller, SiteReport(machine=machine, cameras=[gate]), {"gate": rotation}
+        )
         if not rotation:
             await env.fleet.rules.put("default", "north-gate", "own", mask, actor="a")
         hidden = await env.fleet.rules.masks("default", "north-gate")

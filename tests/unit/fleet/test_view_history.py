@@ -5,7 +5,7 @@ import pickle
 from kilocam.core.types.camera_rules import REDACT_ALL
 from kilocam.core.types.turned_away import OPEN_END_US, TurnedAway, masks_during
 from kilocam.fleet.views import history as module
-from kilocam.fleet.views.history import Position, ViewHistory
+from kilocam.fleet.views.history import MAX_CHANGES, Position, ViewHistory
 
 S = 1_000_000
 MASKS = [50 * S]
@@ -91,3 +91,18 @@ def test_masks_depend_on_the_time():
     assert masks != ("people", TurnedAway([(10, 21)]))
     assert masks_during(masks, 9) == masks_during(masks, 20, 30) == ("people",)
     assert masks_during(masks, 10) == masks_during(masks, 0, 30) == ("people", *REDACT_ALL)
+
+
+def test_mask_of_a_central_server_fits_no_view_once_its_stay_is_forgotten():
+    history = ViewHistory(id="a").turn(100 * S, S).turn(110 * S, S)
+    for number in range(MAX_CHANGES // 2):
+        history = history.turn((200 + 100 * number) * S, S)
+    assert hidden(history, masks=[105 * S])[0] == (0, 103)
+    assert hidden(history.shortened([]), masks=[105 * S]) == [(0, None)]
+
+
+def test_turns_that_a_site_has_forgotten_stay_hidden():
+    copy, later = ViewHistory(id="a").turn(100 * S, S), ViewHistory(id="a").turn(500 * S, S)
+    for _ in range(2):
+        copy = copy.follow_site(later.changes, (), ())
+        assert hidden(copy, masks=[50 * S]) == [(99, 103), (499, None)]

@@ -250,13 +250,21 @@ async def test_older_central_server_gets_events_without_tags() -> None:
 
 
 @pytest.mark.asyncio
-@pytest.mark.parametrize("turn", [{"rotation": 90}, {"turned_away": [[1, 2]]}])
-async def test_turns_and_rotations_are_reported_at_their_own_path(turn, tmp_path):
+async def test_rotations_are_reported_at_their_own_path(tmp_path):
     class TurnedStatus(EmptySiteStatus):
         async def cameras(self):
-            return [{"id": "yard"}, {"id": "gate", **turn}]
+            return [{"id": "yard"}, {"id": "gate", "rotation": 90}]
 
-    centre = FakeCentralClient()
-    centre.refuses = False
+    centre = AsyncMock(**{"post.return_value": {"orders": []}})
     await SiteSync(centre, TurnedStatus(), None, tmp_path, "machine")._report()
-    assert centre.paths == ["/v1/site/turned-report"]
+    path, report = centre.post.call_args.args
+    assert (path, report["rotations"]) == ("/v1/site/rotated-report", {"gate": 90})
+    assert report["cameras"] == [{"id": "yard"}, {"id": "gate"}]
+
+
+@pytest.mark.asyncio
+async def test_turns_are_reported_before_events() -> None:
+    centre, reported = AsyncMock(), asyncio.Event()
+    reported.set()
+    await CentralEventOutput(centre, reported, centre.views).deliver([_event("person", 1, 2)], "")
+    assert [name for name, *_ in centre.mock_calls] == ["views", "post"]

@@ -18,7 +18,7 @@ from kilocam.api.endpoints.events.rules import (
 from kilocam.core.types.object_classes import PACKAGE
 from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.rules import RuleTitle
-from kilocam.fleet.site_cameras import SITE_MASK_NAME
+from kilocam.fleet.views.store import SITE_MASK_NAME
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.forwarding.dispatcher import need_admin
 from kilocam.sites.forwarding.site_calls import AnyEndpoint, SiteCalls
@@ -49,6 +49,14 @@ class SiteRules:
         self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: _NamedRule
     ) -> object:
         """Get, put or remove a rule."""
+        answer = await self._one(endpoint, caller, site, given)
+        if endpoint.method != "GET":  # the directory has the times of this server's masks
+            await self._calls.links.directory.reload(caller.tenant)
+        return answer
+
+    async def _one(
+        self, endpoint: AnyEndpoint, caller: Caller, site: LinkedSite, given: _NamedRule
+    ) -> object:
         changes_copy = SITE_MASK_NAME.fullmatch(given.name) and endpoint.method != "GET"
         if changes_copy:
             need_admin(site)

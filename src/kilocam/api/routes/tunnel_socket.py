@@ -47,8 +47,9 @@ class _TunnelGate:
         scope["headers"] = [each for each in scope["headers"] if each[0] not in _DROPPED_HEADERS]
         tenant = self._settings.tenant
         masks = {CameraKey(tenant, id_): each for id_, each in caller.masks.items()}
+        times = {CameraKey(tenant, id_): each for id_, each in caller.masks_us.items()}
         audience = for_outside(tenant) if caller.is_for_outside else nullcontext()
-        with adding_masks(masks), switching_off(caller.switched_off), audience:
+        with adding_masks(masks, times), switching_off(caller.switched_off), audience:
             await self._app(scope, receive, send)
 
 

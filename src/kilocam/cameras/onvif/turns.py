@@ -6,6 +6,7 @@ from contextlib import asynccontextmanager, suppress
 from kilocam.cameras.onvif.errors import OnvifAnswerError, OnvifFaultError, OnvifUnsupportedError
 from kilocam.cameras.onvif.ptz import NoSuchPresetError, Preset, PtzHead
 from kilocam.core import SECOND_US, CameraKey, Clock, SystemClock
+from kilocam.fleet.access.added_masks import added_mask_times
 from kilocam.fleet.views.history import HOME, Position, ViewHistory, WayBack
 from kilocam.fleet.views.store import ViewStore
 
@@ -50,7 +51,8 @@ class TurnRecorder:
         With `return_after_s`, the camera goes back to where it was before the first such turn of a
         series. Any other turn cancels that: an operator has taken over.
         """
-        before, masks_us = await self.store.load(key)
+        before, own_us = await self.store.load(key)
+        masks_us = [*own_us, *added_mask_times().get(key, ())]
         if before.position is None and not before.is_arriving:
             before = await self._read_position(key, head) or before
         if before.fits(masks_us):
@@ -63,7 +65,9 @@ class TurnRecorder:
             way_back = _way_back(key, before)._replace(at_us=at_us)
         move_us = None if seconds is None else round(seconds * SECOND_US)
         async with self._on_the_way(key, before, move_us, preset, way_back) as noted:
-            if noted.turned_away(masks_us) != before.turned_away(masks_us):
+            # A central server may have masks that this request does not name.
+            has_left = len(noted.changes) != len(before.changes)
+            if has_left or noted.turned_away(masks_us) != before.turned_away(masks_us):
                 await self._apply(key)
             yield
         if masks_us and preset is not None:

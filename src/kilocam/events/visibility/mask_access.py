@@ -21,6 +21,7 @@ from kilocam.core.types.turned_away import TurnedAway, drawn_masks, turned_away_
 from kilocam.fleet import FleetNotFound
 from kilocam.fleet.access import Caller, Problem, sees_unmasked
 from kilocam.fleet.access.added_masks import added_masks
+from kilocam.fleet.access.added_turns import AddedTurns, join_added_masks
 from kilocam.recording.playback import UNALTERED_VIEW, UNMASKED_VIEW, ViewOptions, masked_view
 from kilocam.recording.types.sub_streams import camera_of
 
@@ -58,14 +59,19 @@ class MaskAccess:
     Args:
         ask: reads the masks of a tenant's camera; raises `FleetUnavailable`.
         file: stores the masks for a start without the database.
+        turns: at a site, tells when the masks of the central server did not fit.
 
     Attributes:
         share: tells other API servers that a camera's masks have changed.
     """
 
     def __init__(
-        self, ask: Callable[[str, str], Awaitable[Redactions]], file: Path | None = None
+        self,
+        ask: Callable[[str, str], Awaitable[Redactions]],
+        file: Path | None = None,
+        turns: AddedTurns | None = None,
     ) -> None:
+        self._turns = turns
         self._read_masks = ask
         self._file = file
         self._cache: dict[CameraKey, _CachedMasks] = {}
@@ -147,11 +153,11 @@ class MaskAccess:
         `first_s`: how long to wait if nothing is cached.
         """
         key = camera_of(key)  # links to segments of a sub stream end when the camera gets masks
+        times = await self._turns.times(key) if self._turns else ()
         cached = self._cache.get(key)
         if cached is None or time.monotonic() >= cached.until_s:
             await self._refresh(key, cached, _REFRESH_TIMEOUT_S if cached else first_s)
-        own = self._cache[key].hidden
-        return own + tuple(each for each in added_masks().get(key, ()) if each not in own)
+        return join_added_masks(key, self._cache[key].hidden, times)
 
     async def refresh(self, key: CameraKey) -> None:
         """Apply a change of a camera's masks, on all API servers."""
@@ -161,6 +167,8 @@ class MaskAccess:
 
     async def reload(self, key: CameraKey) -> None:
         """Read the masks of a camera again."""
+        if self._turns:
+            await self._turns.expire(key)
         if task := self._reads.get(key):  # it may have read the masks before the change
             await asyncio.wait({task}, timeout=_FIRST_TIMEOUT_S)
         self._cache.pop(key, None)

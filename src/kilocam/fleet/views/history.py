@@ -79,13 +79,18 @@ class ViewHistory(Document):
     before_shift: int | None = None
     """The view before the picture shifted, while the fault `moved` lasts."""
     way_back: WayBack | None = None
-    of_site: TimeRanges = ()
-    """At a central server: what `turned_away` gives at the camera's site."""
+    site_masks_us: tuple[int, ...] | None = None
+    """At a central server: when the site saved the masks of which this server has copies."""
 
     @property
     def view(self) -> int:
         """The view that the camera has, or to which it is on its way."""
         return self.changes[-1][1] if self.changes else 0
+
+    @property
+    def arrived_us(self) -> int:
+        """When the camera got `view`, or will get it; 0 if it was never turned."""
+        return self.changes[-1][0] if self.changes else 0
 
     @property
     def preset(self) -> str | None:
@@ -94,8 +99,8 @@ class ViewHistory(Document):
 
     def turned_away(self, masks_us: Collection[int]) -> TimeRanges:
         """The times at which any of the masks that were saved at `masks_us` did not fit."""
-        if not masks_us or self.of_site:
-            return self.of_site if masks_us else ()
+        if not masks_us:
+            return ()
         fitting = self._fitting_views(masks_us)
         times: list[tuple[int, int]] = []
         for (start_us, view), (end_us, _) in pairwise([(0, 0), *self.changes, (OPEN_END_US, 0)]):
@@ -191,6 +196,21 @@ class ViewHistory(Document):
         others = (each for each in self.confirmed if each[1] != self.view)
         return self.replace(confirmed=(*others, (now_us, self.view)))
 
+    def follow_site(
+        self,
+        changes: Sequence[tuple[int, int]],
+        confirmed: Sequence[tuple[int, int]],
+        masks_us: Sequence[int],
+    ) -> Self:
+        """At a central server: the camera's site has reported its history.
+
+        A site that has lost its database no longer knows earlier turns. Their times stay hidden.
+        """
+        first_us = changes[0][0] if changes else OPEN_END_US
+        if lost := [at_us for at_us, _ in self.changes if at_us < first_us]:
+            changes = (lost[0], MOVING), (lost[-1], 0), *changes
+        return self.replace(changes=changes, confirmed=confirmed, site_masks_us=masks_us)
+
     def arrived_for(self, masks_us: Collection[int]) -> Self:
         """A mask that was saved on the way shows that the camera had arrived by then.
 
@@ -224,9 +244,14 @@ class ViewHistory(Document):
 
     def _fitting_views(self, masks_us: Collection[int]) -> set[int]:
         def of_mask(saved_us: int) -> set[int]:
+            confirmed = {view for at_us, view in self.confirmed if at_us >= saved_us}
             index = self._stay_at(self.changes, saved_us)
-            drawn_in = self.changes[index][1] if index >= 0 else 0
-            return {drawn_in, *(view for at_us, view in self.confirmed if at_us >= saved_us)}
+            if index < 0:
+                return {0, *confirmed}
+            # A site does not know the masks of its central server when it shortens the history.
+            is_old = len(self.changes) - index >= MAX_CHANGES // 2
+            is_lost = is_old and saved_us < self.changes[index][0]
+            return confirmed if is_lost else {self.changes[index][1], *confirmed}
 
         return set.intersection(*map(of_mask, masks_us))
 

@@ -1,7 +1,15 @@
 -- name: masks_saved
 -- When each mask of a camera was saved.
-select updated as updated_us from rule
+select name, updated as updated_us from rule
 where tenant = $1 and camera = $2 and definition->>'kind' = 'mask';
+
+-- name: fingerprints
+-- For each camera with a history, a text that changes with its views and with its masks.
+select id as camera, md5(concat(data->'changes', data->'confirmed', array(
+    select updated from rule
+    where tenant = $1 and camera = document.id and definition->>'kind' = 'mask' order by name
+  ))) as fingerprint
+from document where tenant = $1 and kind = $2 order by id;
 
 -- name: watched
 -- The cameras that have a mask, are on their way, or have to turn back.

@@ -1,5 +1,6 @@
 """Stores the view history of each camera."""
 
+import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -14,6 +15,8 @@ from kilocam.fleet.event_sourcing import fetch_tenant_rows, tenant_transaction
 from kilocam.fleet.views.history import ViewHistory
 
 _SQL = load_queries("kilocam.fleet.views")
+SITE_MASK_NAME = re.compile(r"site-\d+")
+"""Names of rules that were copied from a site."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,7 +38,8 @@ class ViewStore:
     async def load(self, key: CameraKey) -> tuple[ViewHistory, Sequence[int]]:
         """The history of a camera, and when each of its masks was saved."""
         async with tenant_transaction(self._database, key.tenant) as transaction:
-            return await _load(transaction, key), await _masks_saved(transaction, key)
+            history = await _load(transaction, key)
+            return history, _mask_times(history, await _load_masks(transaction, key))
 
     async def change(
         self, key: CameraKey, edit: Callable[[ViewHistory], ViewHistory]
@@ -47,7 +51,7 @@ class ViewStore:
                     return empty
                 with suppress(FleetConflict):
                     await put_document(transaction, key.tenant, empty, replace=False)
-            masks_us = await _masks_saved(transaction, key)
+            masks_us = [row["updated_us"] for row in await _load_masks(transaction, key)]
             return await change_document(
                 transaction,
                 key.tenant,
@@ -55,6 +59,13 @@ class ViewStore:
                 key.camera,
                 lambda history: edit(history.arrived_for(masks_us)).shortened(masks_us),
             )
+
+    async def fingerprints(self, tenant: str) -> dict[str, str]:
+        """For each camera with a history, a text that changes with its views and its masks."""
+        rows = await fetch_tenant_rows(
+            self._database, _SQL["fingerprints"], tenant, ViewHistory.KIND
+        )
+        return {row["camera"]: row["fingerprint"] for row in rows}
 
     async def watched(self, tenant: str) -> WatchedCameras:
         """The cameras that have a mask, are on their way, or have to turn back."""
@@ -81,19 +92,17 @@ async def load_all_turned_away(
     transaction: Transaction, tenant: str, rules: Sequence[Row]
 ) -> dict[str, TimeRanges]:
     """`ViewStore.turned_away` for the result of `load_redaction_rows`, with one statement."""
-    masks_us = group_values(
-        (row["camera"], row["updated_us"]) for row in rules if row["definition"]["kind"] == "mask"
-    )
-    found = await list_documents(transaction, tenant, ViewHistory, [*masks_us]) if masks_us else []
-    return {each.id: times for each in found if (times := each.turned_away(masks_us[each.id]))}
+    masks = group_values((e["camera"], e) for e in rules if e["definition"]["kind"] == "mask")
+    found = await list_documents(transaction, tenant, ViewHistory, [*masks]) if masks else []
+    return {e.id: times for e in found if (times := e.turned_away(_mask_times(e, masks[e.id])))}
 
 
 async def load_turned_away(transaction: Transaction, key: CameraKey) -> TimeRanges:
     """The times at which the masks of a camera did not fit, read in its tenant's transaction."""
     history = await _load(transaction, key)
-    if not (history.changes or history.of_site):
+    if not history.changes:
         return ()
-    return history.turned_away(await _masks_saved(transaction, key))
+    return history.turned_away(_mask_times(history, await _load_masks(transaction, key)))
 
 
 async def _load(transaction: Transaction, key: CameraKey) -> ViewHistory:
@@ -101,5 +110,13 @@ async def _load(transaction: Transaction, key: CameraKey) -> ViewHistory:
     return found[0] if found else ViewHistory(id=key.camera)
 
 
-async def _masks_saved(transaction: Transaction, key: CameraKey) -> Sequence[int]:
-    return [row["updated_us"] for row in await transaction.fetch(_SQL["masks_saved"], *key)]
+async def _load_masks(transaction: Transaction, key: CameraKey) -> Sequence[Row]:
+    return await transaction.fetch(_SQL["masks_saved"], *key)
+
+
+def _mask_times(history: ViewHistory, masks: Sequence[Row]) -> Sequence[int]:
+    """When masks were saved. For the copies of a site's masks, the time at the site counts."""
+    if history.site_masks_us is None:
+        return [row["updated_us"] for row in masks]
+    own = [row["updated_us"] for row in masks if not SITE_MASK_NAME.fullmatch(row["name"])]
+    return [*own, *history.site_masks_us]

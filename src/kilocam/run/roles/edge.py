@@ -15,6 +15,7 @@ from kilocam.core.tasks import Work
 from kilocam.events import labels_of_class
 from kilocam.events.state_boxes.store import StateBoxStore
 from kilocam.fleet import DocumentStore
+from kilocam.fleet.views.store import ViewStore
 from kilocam.recording.log import Archive
 from kilocam.run.installation.archives import open_archive, watch_machines
 from kilocam.run.installation.camera_status_reader import CameraStatusReader
@@ -27,6 +28,7 @@ from kilocam.sites.link_health import note_link
 from kilocam.sites.site_sync import LocalSiteStatus, SiteSync, StateReporter, load_machine_id
 from kilocam.sites.tunnel_dialler import TunnelDialler
 from kilocam.sites.uplink import CentralEventOutput, CentralFootageOutput
+from kilocam.sites.view_reports import ViewReporter
 
 
 async def main(child: RoleProcess) -> None:
@@ -45,7 +47,9 @@ async def main(child: RoleProcess) -> None:
     ):
         machine = await asyncio.to_thread(load_machine_id, folder / "machine")
         status = site_status(installation, database, archive, machine)
-        sync = SiteSync(central, status, records, folder, machine, settings=settings)
+        views = ViewReporter(ViewStore(database), settings.tenant, central, machine)
+        first = [views.report]
+        sync = SiteSync(central, status, records, folder, machine, settings=settings, first=first)
         deliveries: Sequence[Delivery] = ()
         tasks: dict[str, Work] = {"reporting to the central server": sync.run}
         vital: dict[str, Work] = {}
@@ -58,7 +62,7 @@ async def main(child: RoleProcess) -> None:
                 pictures=settings.pictures,
                 free=sync.may_upload,
             )
-            events = CentralEventOutput(central, sync.masks_are_reported)
+            events = CentralEventOutput(central, sync.masks_are_reported, views.report)
             deliveries = make_deliveries(database, status.residency, central, events, footage)
             of_events, of_footage = deliveries
             vital["sending events to the central server"] = of_events.run

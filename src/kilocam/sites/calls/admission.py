@@ -51,6 +51,8 @@ class CentralCaller(BaseModel):
     operated: frozenset[str] = frozenset()
     live_only: bool = False
     masks: dict[str, Redactions] = {}
+    masks_us: dict[str, tuple[int, ...]] = {}
+    """When the central server saved its own ones of `masks`."""
     switched_off: frozenset[str] = frozenset()
     """Names of privacy switches."""
     is_for_outside: bool = False

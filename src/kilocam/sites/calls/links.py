@@ -160,6 +160,11 @@ class SiteLinks:
             cameras=None if principal.cameras is None else at_site(principal.cameras),
             operated=at_site(principal.operated),
             masks={e.removeprefix(prefix): drawn_masks(masks[e]) for e in masks if masks[e]},
+            masks_us={
+                id_.removeprefix(prefix): tuple(site.masks_us[id_])
+                for id_ in masks
+                if masks[id_] and id_ in site.masks_us
+            },
             is_for_outside=is_for_outside(),
             switched_off=await self._switched_off(site.tenant, path),
         )

@@ -14,16 +14,15 @@ from typing import Protocol
 from uuid import UUID
 
 from kilocam.alerts.outputs.home_assistant.interfaces import ReportedStates
-from kilocam.core import DAY_US, now_us
+from kilocam.core import DAY_US, CameraKey, now_us
 from kilocam.core.types.api_model import Nothing
 from kilocam.core.types.reported_status import IMPORTED_REASON, IMPORTED_STATE, ReportedCameraStatus
-from kilocam.core.types.turned_away import TimeRanges
 from kilocam.events import HourlyWindowCount, SiteEvent, SiteEventStore
 from kilocam.events.imported_ranges import ImportedRange
 from kilocam.events.kinds.analysis_results import TimedBox
 from kilocam.events.kinds.event_attributes import ATTRIBUTES
 from kilocam.events.public_event import SiteEventIn
-from kilocam.fleet import SiteCameraNames, SiteCameras
+from kilocam.fleet import FleetConflict, InvalidFleetRequest, SiteCameraNames, SiteCameras
 from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
@@ -42,8 +41,8 @@ from kilocam.sites.uplink_messages import (
     SiteOrderOut,
     SiteReport,
     SiteStates,
+    SiteViews,
     TaggedSiteEvents,
-    TurnedSiteCameraIn,
 )
 
 _log = logging.getLogger(__name__)
@@ -81,14 +80,16 @@ class SiteReceiver:
         self._write_lock = asyncio.Lock()
         """Only one part at a time is written to the disk."""
 
-    async def report(self, caller: Caller, given: SiteReport) -> SiteAnswer:
+    async def report(
+        self, caller: Caller, given: SiteReport, rotations: Mapping[str, int] | None = None
+    ) -> SiteAnswer:
         """Store the report, add new cameras, and return the open requests."""
         tenant, site = caller.tenant, _site(caller)
-        hides = ascii([(e.id, e.hides, _turned_away(e), _rotation(e)) for e in given.cameras])
+        rotations = {each.id: 0 for each in given.cameras} | dict(rotations or {})
+        hides = ascii([(each.id, each.hides, rotations[each.id]) for each in given.cameras])
         masks = hashlib.sha256(hides.encode()).hexdigest()[:16]
         await self._sharing.admit(replace(_turn(caller, given), machine=given.machine, masks=masks))
         removed = {each.id: each.hides or [] for each in given.cameras if each.state == "removed"}
-        rotations = {each.id: _rotation(each) for each in given.cameras}
         await self._sites.sync_masks_of_removed(
             tenant, site, removed, rotations=rotations, actor=caller.actor
         )
@@ -103,13 +104,9 @@ class SiteReceiver:
                     tenant,
                     local_ids[camera.id],
                     camera.hides,
-                    rotation=_rotation(camera),
+                    rotation=rotations[camera.id],
                     actor=caller.actor,
                 )
-        for camera in given.cameras:
-            if camera.hides:
-                id_ = local_ids.get(camera.id, f"{site}-{camera.id}")
-                await self._sites.sync_turns(tenant, id_, _turned_away(camera))
         if given.allow != "none":  # other sites leave out the cameras that are switched off
             enabled = {local_ids[camera.id]: camera.state != "off" for camera in present}
             await self._sites.sync_switches(tenant, site, enabled, actor=caller.actor)
@@ -158,6 +155,19 @@ class SiteReceiver:
                 for order in orders
             ]
         )
+
+    async def views(self, caller: Caller, given: SiteViews) -> Nothing:
+        """Store the view history of a camera. Its report may come later."""
+        await self._sharing.admit(replace(_turn(caller, given), machine=given.machine))
+        names = await self._sites.camera_names(caller.tenant, _site(caller))
+        try:
+            key = CameraKey(caller.tenant, names.local_id(given.camera))
+        except FleetConflict, InvalidFleetRequest:  # the answer to the report names the remedy
+            return Nothing()
+        await self._sites.store_views(
+            key, lambda each: each.follow_site(given.changes, given.confirmed, given.masks_us)
+        )
+        return Nothing()
 
     async def events(
         self, caller: Caller, given: SiteEvents | TaggedSiteEvents | ReadSiteEvents
@@ -264,17 +274,8 @@ def _turn(caller: Caller, message: SiteMessage) -> SiteTurn:
     return SiteTurn(tenant=caller.tenant, site=_site(caller), run=message.run, turn=message.turn)
 
 
-def _turned_away(camera: SiteCameraIn) -> TimeRanges:
-    return camera.turned_away if isinstance(camera, TurnedSiteCameraIn) else ()
-
-
-def _rotation(camera: SiteCameraIn) -> int:
-    return camera.rotation if isinstance(camera, TurnedSiteCameraIn) else 0
-
-
 def _reported_status(camera: SiteCameraIn) -> ReportedCameraStatus:
-    of_masks = {"hides", "turned_away", "rotation"}
-    figures = ReportedCameraStatus(**camera.model_dump(exclude={"id", *of_masks}))
+    figures = ReportedCameraStatus(**camera.model_dump(exclude={"id", "hides"}))
     if figures.reason == IMPORTED_REASON:  # sent as `off`, which servers of all releases know
         return replace(figures, state=IMPORTED_STATE)
     return replace(figures, state="at_site") if figures.state == "recording" else figures

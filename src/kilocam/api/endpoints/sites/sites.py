@@ -51,17 +51,29 @@ class SiteEndpoints(EndpointSet):
         return await self._receiver.report(caller, given)
 
     @endpoint(
-        name="report_turned_site",
-        summary="For sites: the same report, with the turns and rotations of cameras.",
-        path="/v1/site/turned-report",
+        name="report_rotated_site",
+        summary="For sites: the same report, with the rotations of cameras.",
+        path="/v1/site/rotated-report",
         method="POST",
         needs=Role.SITE,
     )
-    async def report_turned(
-        self, caller: Caller, given: messages.TurnedSiteReport
+    async def report_rotated(
+        self, caller: Caller, given: messages.RotatedSiteReport
     ) -> messages.SiteAnswer:
         """The answer has the open requests."""
-        return await self._receiver.report(caller, given)
+        return await self._receiver.report(caller, given, given.rotations)
+
+    @endpoint(
+        name="tell_views",
+        summary="For sites: send the times at which a camera was turned.",
+        path="/v1/site/views",
+        method="POST",
+        needs=Role.SITE,
+        status=204,
+    )
+    async def tell_views(self, caller: Caller, given: messages.SiteViews) -> Nothing:
+        """Store the view history."""
+        return await self._receiver.views(caller, given)
 
     @endpoint(
         name="tell_events",

@@ -22,10 +22,12 @@ from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.events.visibility.stream_choice import StreamChooser
 from kilocam.events.visual_search.states.encrypted_examples import EncryptedStateBoxStore
 from kilocam.fleet import AuditLog, Fleet, Keyring, KeyUse, load_zone_names
+from kilocam.fleet.access.added_turns import AddedTurns
 from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.accounts.sessions import Revocations, SessionManager
 from kilocam.fleet.linked_sites import SiteDirectory
+from kilocam.fleet.views.store import ViewStore
 from kilocam.media.codecs.hwaccel import DecoderSelector
 from kilocam.recording.playback import MediaUrlKeys, Playback, PlaybackLimits
 from kilocam.run.installation.archives import open_archive, open_live_footage, watch_machines
@@ -96,7 +98,7 @@ async def open_stores(
 ) -> ApiStores:
     """Open the stores until `stack` closes; `changes` says when events have changed."""
     fleet = Fleet(database, installation.keyring)
-    masks = MaskAccess(fleet.rules.masks, installation.data.masks)
+    masks = MaskAccess(fleet.rules.masks, installation.data.masks, AddedTurns(ViewStore(database)))
     archive = open_archive(installation)
     decoders = DecoderSelector()
     playback = await stack.enter_async_context(
