@@ -20,7 +20,7 @@ from kilocam.core.types.rotation import SWITCH_US, RotatedMask, masks_at
 from kilocam.core.types.turned_away import drawn_masks, turned_away_times
 from kilocam.events.columns import event_fragments
 from kilocam.events.visibility.masked_events import GRID, UNSEEN_CLASSES, blurs_plates
-from kilocam.fleet.access.added_masks import added_masks
+from kilocam.fleet.access.added_turns import load_with_added_masks
 from kilocam.fleet.rules import load_masks_by_camera
 
 _FRESH_S = 2.0
@@ -70,9 +70,8 @@ class MaskedTables:
         """The masks and blurs that apply, by camera; at a site with those of the central server."""
         if self.fresh_masks is None:
             with reading_through(None):
-                masks = dict(await load_masks_by_camera(transaction, self.tenant))
-            for key, added in added_masks().items():
-                masks[key.camera] = tuple(dict.fromkeys((*masks.get(key.camera, ()), *added)))
+                own = await load_masks_by_camera(transaction, self.tenant)
+                masks = await load_with_added_masks(transaction, self.tenant, own)
             self._masks = {e: masks[e] for e in sorted(masks) if e not in self._unmasked}
             self._arguments = _arguments(self._masks)
             self._until_s = time.monotonic() + _FRESH_S

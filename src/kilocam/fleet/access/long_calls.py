@@ -22,7 +22,7 @@ from kilocam.core.types.api_model import ApiModel
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.operation_kinds import ERASE_KIND, HISTORY_KIND, IMPORT_KIND, SHIFT_KIND
 from kilocam.fleet import AuditLog, Principal, Role, TokenStore
-from kilocam.fleet.access.added_masks import added_masks, adding_masks
+from kilocam.fleet.access.added_masks import added_mask_times, added_masks, adding_masks
 from kilocam.fleet.access.caller import Caller, role_allows
 from kilocam.fleet.access.problem import Problem
 
@@ -64,6 +64,7 @@ class _CentralActor(BaseModel):
 
     operated: frozenset[str] = frozenset()
     masks: dict[str, Redactions] = {}
+    masks_us: dict[str, tuple[int, ...]] = {}
 
 
 def _central_actor(record: OperationRecord) -> _CentralActor:
@@ -121,8 +122,10 @@ class LongCalls:
         """Run this kind in the API's processes."""
 
         async def step(run: OperationRun) -> NextStep | Finished:
-            masks = _central_actor(run.record).masks
-            with adding_masks({CameraKey(run.tenant, id_): each for id_, each in masks.items()}):
+            central = _central_actor(run.record)
+            masks = {CameraKey(run.tenant, id_): each for id_, each in central.masks.items()}
+            times = {CameraKey(run.tenant, id_): each for id_, each in central.masks_us.items()}
+            with adding_masks(masks, times):
                 return await kind.step(run)
 
         self.worker.add(replace(kind, step=step))
@@ -197,7 +200,8 @@ class LongCalls:
         }
         if caller.is_forwarded:
             masks = {key.camera: e for key, e in added_masks().items() if key.camera in new.cameras}
-            central = _CentralActor(operated=principal.operated, masks=masks)
+            times = {key.camera: e for key, e in added_mask_times().items() if key.camera in masks}
+            central = _CentralActor(operated=principal.operated, masks=masks, masks_us=times)
             actor["central"] = central.model_dump_json()
         new = replace(new, actor=actor, key=caller.key, fingerprint=caller.fingerprint)
         return await self.store.create(
