@@ -35,7 +35,7 @@ _STATE_SQL = load_event_queries(file="state_days.sql")
 PARTITIONED_TABLES = (
     "window_state", "window_count", "stage_count", "contribution", "event", "rule_hit", "likeness",
     "withdrawal", "unsought", "window_state_folded", "picture_check", "window_pictures",
-    "dismissed_contribution",
+    "sent_event", "dismissed_contribution",
 )  # fmt: skip
 _TIME_COLUMNS = {
     "window_count": "hour", "stage_count": "hour", "window_state_folded": "hour", "rule_hit": "at",

@@ -327,9 +327,11 @@ async def _check_viewer(scene):
 
 
 async def _check_withdrawals(scene):
-    """Both people are dismissed, while an output runs and while another is stopped."""
+    """Both people are dismissed, while an output runs and while it is stopped."""
     events = scene.api.stores.events
-    running, restarted = (EventChangeSource(events, "default", ("person",)) for _ in range(2))
+    running, restarted = (
+        EventChangeSource(events, "default", ("person",), output="hook") for _ in range(2)
+    )
     after = (await running.read(BEGINNING, 99)).after
     for event in (scene.hidden, scene.shown):
         ok(await scene.admin.put(f"/v1/cameras/gate/corrections/{event}", json={"dismissed": True}))
@@ -340,5 +342,4 @@ async def _check_withdrawals(scene):
     async def sent(source):
         return {each.id: each.body["class"] for each in (await source.read(after, 99)).items}
 
-    assert await sent(running) == {scene.shown: "person"}
-    assert await sent(restarted) == {scene.hidden: "", scene.shown: ""}
+    assert await sent(running) == await sent(restarted) == {scene.shown: "person"}

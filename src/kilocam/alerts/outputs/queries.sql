@@ -4,7 +4,7 @@ select place, delivered, letters from stream_place where tenant = $1 and stream 
 
 -- name: begin
 -- Starts an output; does nothing if it has begun.
-insert into stream_place (tenant, stream, place) values ($1, $2, $3)
+insert into stream_place (tenant, stream, place, listed_since) values ($1, $2, $3, '-infinity')
 on conflict (tenant, stream) do nothing;
 
 -- name: move
@@ -20,6 +20,22 @@ where tenant = $1 and stream = $2 and place = $3 returning true;
 update stream_place set reported = now(), is_failing = $3,
   last_error = coalesce(nullif($4::text, ''), last_error), failed = coalesce($5, failed)
 where tenant = $1 and stream = $2 returning true;
+
+-- name: add_sent
+-- Lists events that an output sends.
+with begun as (
+  update stream_place set listed_since = now() where tenant = $1 and stream = $2 and listed_since is null)
+insert into sent_event (tenant, stream, id, start, camera)
+select $1, $2, * from unnest($3::text[]::uuid[], $4::timestamptz[], $5::text[])
+on conflict do nothing;
+
+-- name: select_sent
+-- Those of some events that an output has listed since a time, or that are older than its list.
+select id::text as id from unnest($3::text[]::uuid[], $4::timestamptz[]) asked (id, start)
+where exists (
+    select from sent_event sent where tenant = $1 and stream = $2 and sent.id = asked.id and sent.start >= $5)
+  or start < (
+    select coalesce(listed_since, 'infinity') from stream_place where tenant = $1 and stream = $2);
 
 -- name: put_letter
 -- Stores a dead letter.

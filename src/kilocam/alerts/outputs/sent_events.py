@@ -1,46 +1,43 @@
-"""Remembers which events an output may have sent, so that no withdrawal tells of a hidden one.
+"""Stores which events an output has sent, so that no withdrawal tells of a hidden one.
 
-A withdrawn event has no place any more that could be compared with masks.
+A withdrawn event has no place any more that could be compared with masks. Events of cameras without
+a mask are stored too, because a mask may be drawn before they are withdrawn.
 """
 
-import math
-from collections import OrderedDict
-from collections.abc import Iterable
+from collections.abc import Sequence
+from dataclasses import dataclass
 
-from kilocam.core import now_us
-from kilocam.events import ChangeCursor, Event, WithdrawnEvent
+from kilocam.core.database import TenantDatabase
+from kilocam.core.database.named_queries import load_queries
+from kilocam.events import Event, WithdrawnEvent
+from kilocam.events.partitions import earliest_row_us
 
-MAX_SENT = 10_000
+_SQL = load_queries("kilocam.alerts.outputs")
 
 
+@dataclass(frozen=True, slots=True)
 class SentEvents:
-    """It is in memory only. In doubt it says nothing, because a receiver must delete its copy."""
+    """The events of the output with the cursor `stream`. All methods may raise `DatabaseError`."""
 
-    def __init__(self) -> None:
-        self._starts_us = OrderedDict[str, int]()
-        self._read_until: ChangeCursor | None = None
-        self._complete_after_us = math.inf
-        """It has all sent events that began after this time."""
+    database: TenantDatabase
+    tenant: str
+    stream: str
 
-    def begin(self, cursor: ChangeCursor) -> None:
-        """Note that the output is new, and starts at this cursor."""
-        if self._read_until is None:
-            self._read_until, self._complete_after_us = cursor, -math.inf
+    async def add(self, events: Sequence[Event]) -> None:
+        """Store events before their delivery: a receiver may have one without acknowledging it."""
+        if events:
+            columns = zip(*((e.id, e.start_us, e.camera) for e in events), strict=True)
+            async with self.database.for_tenant(self.tenant) as transaction:
+                await transaction.execute(_SQL["add_sent"], self.tenant, self.stream, *columns)
 
-    def add(self, after: ChangeCursor, until: ChangeCursor, sent: Iterable[Event]) -> None:
-        """Note the events that are sent of the changes between two cursors."""
-        if self._read_until is None or after > self._read_until:  # another process has sent some
-            self._complete_after_us = now_us()
-        self._read_until = max(until, self._read_until or until)
-        for event in sent:
-            self._starts_us[event.id] = event.start_us
-            self._starts_us.move_to_end(event.id)
-        while len(self._starts_us) > MAX_SENT:
-            _, start_us = self._starts_us.popitem(last=False)
-            self._complete_after_us = max(self._complete_after_us, start_us)
-
-    def was_sent(self, event: WithdrawnEvent) -> bool | None:
-        """Whether the receiver may have the event; None if that is unknown."""
-        if event.id in self._starts_us:
-            return True
-        return False if event.start_us > self._complete_after_us else None
+    async def select_sent(self, withdrawn: Sequence[WithdrawnEvent]) -> set[str]:
+        """The ids of the withdrawn events of which the receiver may have a copy."""
+        if not withdrawn:
+            return set()
+        ids, starts_us = [e.id for e in withdrawn], [e.start_us for e in withdrawn]
+        since_us = earliest_row_us(ids, *starts_us) or 0
+        async with self.database.for_tenant(self.tenant) as transaction:
+            rows = await transaction.fetch(
+                _SQL["select_sent"], self.tenant, self.stream, ids, starts_us, since_us
+            )
+        return {row["id"] for row in rows}

@@ -1,6 +1,6 @@
 """The changes that outputs send: events, and alerts of saved searches."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 
 from kilocam.alerts.outputs.interfaces import BEGINNING, OutgoingBatch, OutgoingEvent
@@ -49,8 +49,9 @@ class EventChangeSource:
     """Events of one tenant in the order of their changes.
 
     Without `classes` these are all events but unknown things, unless `is_complete`. Events of
-    imported footage would trigger automations, so they need `with_imported`. What masks hide needs
-    `unmasked`.
+    imported footage would trigger automations, so they need `with_imported`. Hidden events need
+    `unmasked`. Of a masked camera, it withdraws only the events that were read for `output`, which
+    is the name of a cursor.
     """
 
     def __init__(
@@ -64,10 +65,11 @@ class EventChangeSource:
         is_complete: bool = False,
         with_imported: bool = False,
         unmasked: bool = False,
+        output: str = "",
     ) -> None:
         self._unmasked = unmasked
         self._events = events
-        self._sent = SentEvents()
+        self._sent = SentEvents(events.database, tenant, output) if output else None
         self._is_complete = is_complete
         self._with_imported = with_imported
         self._plates = plates
@@ -80,39 +82,32 @@ class EventChangeSource:
 
     async def now_at(self) -> str:
         """The cursor after the last change, at which a new output begins."""
-        self._sent.begin(cursor := await self._events.latest_cursor(self._tenant))
-        return str(cursor)
+        return str(await self._events.latest_cursor(self._tenant))
 
     async def read(self, after: str, limit: int) -> OutgoingBatch:
         """Read at most `limit` changes after a cursor; those of unwanted classes are left out."""
         cursor = ChangeCursor.before(0) if after == BEGINNING else ChangeCursor.parse(after)
-        if after == BEGINNING:
-            self._sent.begin(cursor)
         withdrawn = dict.fromkeys(self._withdrawn.get(after, ()))
         items: list[OutgoingEvent] = []
         left, more = limit, True
         while left and more:
             asked = min(left, _PAGE)
             found = await self._events.changes_and_withdrawals(self._tenant, cursor, limit=asked)
-            changes, masked_cameras = await self._apply_masks(found)
-            wanted = await self._wanted(changes, withdrawn)
+            wanted = await self._apply_masks(await self._wanted(found, withdrawn))
             imported = await self._events.imported.of_events(self._tenant, wanted)
             wanted = [each for each in wanted if self._with_imported or each.id not in imported]
             events = [each for each in wanted if isinstance(each, Event)]
             known = await load_for_events(self._plates, self._tenant, events)
             people = await load_people_for(self._people, self._tenant, events)
-            shown = (
+            disclosed = (
                 disclose_plate(disclose_face(e, people), known) if isinstance(e, Event) else e
                 for e in wanted
             )
-            before, cursor = cursor, found[-1].changed if found else cursor
-            self._sent.add(before, cursor, events)
-            for each in filter(None, shown):
-                item = _outgoing(self._tenant, each, imported.get(each.id))
-                if isinstance(each, Event) or each.camera not in masked_cameras:
-                    items.append(item)
-                else:
-                    items += _mask_withdrawal(item, was_sent=self._sent.was_sent(each))
+            shown = [*filter(None, disclosed)]
+            items += [_outgoing(self._tenant, e, imported.get(e.id)) for e in shown]
+            if self._sent:
+                await self._sent.add([each for each in shown if isinstance(each, Event)])
+            cursor = found[-1].changed if found else cursor
             left, more = left - len(found), len(found) == asked
         end = after if left == limit else str(cursor)
         self._withdrawn = {
@@ -122,22 +117,22 @@ class EventChangeSource:
         return OutgoingBatch(items=tuple(items), after=end, more=more)
 
     async def _apply_masks(
-        self, found: Sequence[Event | WithdrawnEvent]
-    ) -> tuple[Sequence[Event | WithdrawnEvent], Collection[str]]:
-        """The changes without what masks hide, and the cameras whose masks can hide an object.
+        self, changes: Sequence[Event | WithdrawnEvent]
+    ) -> Sequence[Event | WithdrawnEvent]:
+        """The changes without hidden events, and without the withdrawals that may tell of one.
 
         Changes are read without masks, so that the cursor passes the hidden ones.
         """
-        events = [each for each in found if isinstance(each, Event)]
+        events = [each for each in changes if isinstance(each, Event)]
+        withdrawn = [each for each in changes if isinstance(each, WithdrawnEvent)]
         with for_output(self._tenant, unmasked=self._unmasked):
             shown = await show_to_audience(self._events.database, self._tenant, events)
-            masks = await load_masks(self._events.database) if found else {}
-        masked = {
-            camera for camera, own in masks.items() if not all(isinstance(e, str) for e in own)
-        }
-        withdrawn = [each for each in found if isinstance(each, WithdrawnEvent)]
-        changes: list[Event | WithdrawnEvent] = [*shown, *withdrawn]
-        return sorted(changes, key=lambda each: each.changed), masked
+            masks = await load_masks(self._events.database) if withdrawn else {}
+        masked = [each for each in withdrawn if masks.get(each.camera)]
+        sent = await self._sent.select_sent(masked) if self._sent else set()
+        withdrawn = [each for each in withdrawn if each.id in sent or not masks.get(each.camera)]
+        left: list[Event | WithdrawnEvent] = [*shown, *withdrawn]
+        return sorted(left, key=lambda each: each.changed)
 
     async def _wanted(
         self, found: Sequence[Event | WithdrawnEvent], withdrawn: dict[str, None]
@@ -237,13 +232,6 @@ async def mask_message(events: EventQueries, message: OutgoingEvent) -> Outgoing
     if plate:
         del shown["known_plates"]
     return replace(message, body={**message.body, **shown})
-
-
-def _mask_withdrawal(item: OutgoingEvent, *, was_sent: bool | None) -> list[OutgoingEvent]:
-    """None for an event that was never sent, and one without its class if that is unknown."""
-    if was_sent is None:
-        return [replace(item, body={**item.body, "class": ""})]
-    return [item] if was_sent else []
 
 
 def _outgoing(

@@ -236,7 +236,7 @@ class OutputRunner:
         cursors = OutputCursorStore(self._database, tenant, cursor)
         output = Delivery(
             f"{tenant}/{stream.name}" if stored else stream.name,  # two tenants may choose one name
-            self._source(stream),
+            self._source(stream, cursor),
             cursors,
             self._output(stream, stored),
             begins=stream.begins,
@@ -262,7 +262,7 @@ class OutputRunner:
         finally:
             self.outputs.remove(output)
 
-    def _source(self, stream: StreamSettings) -> ChangeSource:
+    def _source(self, stream: StreamSettings, cursor: str) -> ChangeSource:
         people = partial(self._people, unmasked=stream.unmasked)
         if stream.alerts:
             zone = self._machine.settings.site.zone
@@ -284,6 +284,7 @@ class OutputRunner:
             people=people,
             with_imported=stream.kind == "parquet",
             unmasked=stream.unmasked,
+            output=cursor,
         )
 
     async def _open_address(self, tenant: str, host: str) -> str:

@@ -49,7 +49,7 @@ TABLES = {
         reviewed_event operation document""",
     "a case blocks the erasure; an export is deleted": "clip_part",
     "only ids and times, and of a withdrawal its class": """withdrawal erased_event erasure notified
-        row_log footage_order imported_range removal moved_footage""",
+        row_log footage_order imported_range removal moved_footage sent_event""",
     "counts and progress of work": """window_state_folded window_count stage_count parked_windows
         checkpoint partition_tenant hearing sound_progress unsought backfill backfill_tenant
         offered_camera description_budget digest_sent alert_place stream_place health_checker
