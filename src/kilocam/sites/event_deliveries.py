@@ -119,7 +119,7 @@ class FinishedEventSource(EventChangeSource):
     """Only finished events, so that each comes once."""
 
     def __init__(self, events: EventQueries, tenant: str, clock: Clock) -> None:
-        super().__init__(events, tenant, is_complete=True, with_imported=True)
+        super().__init__(events, tenant, is_complete=True, with_imported=True, unmasked=True)
         self._clock = clock
         self._cursors = deque[tuple[int, ChangeCursor]]()
         """Times and the last cursors at those times."""
