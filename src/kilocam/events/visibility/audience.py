@@ -10,7 +10,7 @@ from contextlib import AbstractContextManager, contextmanager
 from dataclasses import replace
 
 from kilocam.core.database import TenantDatabase, Transaction
-from kilocam.core.database.transaction import current_views, reading_through
+from kilocam.core.database.transaction import current_views, reading_through, views_key
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.events.moves import whole_event
 from kilocam.events.search.ranking import fetch_events
@@ -58,9 +58,12 @@ async def load_masks(source: TenantDatabase | Transaction) -> Mapping[str, Redac
         return await views.load_masks(transaction)
 
 
-async def masks_key(source: TenantDatabase | Transaction) -> Hashable:
-    """Belongs in the key of each cache of what was read from the event tables."""
-    return tuple((await load_masks(source)).items())
+async def masks_key(database: TenantDatabase) -> Hashable:
+    """`views_key` for a cache whose reader has no open transaction."""
+    if not isinstance(views := current_views(), MaskedTables):
+        return ()
+    async with event_transaction(database, views.tenant) as transaction:
+        return await views_key(transaction)
 
 
 async def show_events(

@@ -7,6 +7,7 @@ from itertools import chain
 from kilocam.core import DAY_US, MINUTE_US, group_values, now_us
 from kilocam.core.cache import Cache
 from kilocam.core.database import Row, TenantDatabase, Transaction
+from kilocam.core.database.transaction import views_key
 from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.events.columns import load_event_queries
 from kilocam.events.moves import move_at
@@ -32,7 +33,6 @@ from kilocam.events.reports.story.importance import add_paths, list_candidates, 
 from kilocam.events.search.incidents import CONTEXT_US, STEP_US
 from kilocam.events.transactions import custom_plan_transaction, fetch_planned_rows
 from kilocam.events.types import Event, event_from_row
-from kilocam.events.visibility.audience import masks_key
 
 _EVENT_SQL = load_event_queries()
 _BLINDING_FAULTS = ("offline", "frozen", "black", "covered")
@@ -154,7 +154,7 @@ class ReviewService:
                 selection.zones,
                 selection.since,
                 undone,
-                await masks_key(transaction),
+                await views_key(transaction),
             )
             earlier = self._scans.get(key) if selection.only_unseen else None
             incidents, after = await scan_incidents(transaction, selection, limit, None, earlier)
