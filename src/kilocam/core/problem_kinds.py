@@ -87,6 +87,9 @@ PROBLEM_KINDS: dict[str, tuple[str, ...]] = {
         translatable("Check its receiver. Events wait until it works."), "settings/outputs"),
     "alerts_paused": (translatable("The alerts of a user are paused"),
         translatable("Ask the user to sign in again, or remove the user."), "settings/people"),
+    "alert_masked": (translatable("A mask keeps an alert from firing"),
+        translatable("Masks hide a camera's own detections. Let the alert wait for people, "
+                     "vehicles or a drawn rule."), "notifications"),
     "output_stopped": (translatable("An output does not run"),
         translatable("No machine sends its events."), "settings/outputs"),
     "machine_problem": (translatable("A machine needs attention"),

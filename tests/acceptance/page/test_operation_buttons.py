@@ -26,6 +26,7 @@ def test_buttons_show_progress_and_result(opened):  # noqa: F811
         expect(page.get_by_text(shown)).to_be_visible()
 
     run("Send again", {"delivered": 2, "refused": 1}, "Delivered: 2. Refused again: 1.")
+    run("Send again", {"delivered": 0, "refused": 0, "hidden": 3}, "because of a mask: 3.")
     page.goto(f"{SITE}/#/settings/cameras")
     page.get_by_role("button", name="Import and export").click()
     page.get_by_role("button", name="Import a list").click()

@@ -41,3 +41,17 @@ def test_ranges_are_drawn_and_typed(opened):  # noqa: F811
         ],
         "location": {"latitude": 48.1, "longitude": 11.6},
     }
+
+
+def test_preview_shows_its_warning(opened):  # noqa: F811
+    warning = 'This alert gets no "motion" from gate, because a mask hides all of its detections.'
+    answers = {
+        "session": SESSION | {"user": "1"},
+        "notification-rules": {"items": []},
+        "notification-previews": {"messages": 0, "since": None, "warning": warning},
+    }
+    page = opened("Europe/Berlin", "Europe/Berlin", "#/notifications", **answers)
+    page.set_viewport_size({"width": 360, "height": 740})
+    page.get_by_role("button", name="New alert").last.click()
+    expect(page.get_by_text(warning)).to_be_in_viewport()
+    assert page.evaluate(WIDER) == []

@@ -60,6 +60,8 @@ class SystemChecks:
     model_states: Callable[[], Awaitable[Sequence[MachineModels]]]
     devices: Callable[[], str] = str
     """Reads `DEVICES_FILE`."""
+    check_alerts: Callable[[str], Awaitable[Sequence[HealthFinding]]] | None = None
+    """Takes the tenant. Alerts count among the outputs."""
 
     def checks(self) -> list[HealthCheck]:
         """All of them."""
@@ -154,9 +156,10 @@ class SystemChecks:
         return ", ".join(filter(None, (report.store, report.id * has_machine)))
 
     async def _check_outputs(self, tenant: str) -> list[HealthFinding]:
+        alerts = [*await self.check_alerts(tenant)] if self.check_alerts else []
         if not (outputs := await self._wanted_outputs(tenant)):
-            return [HealthFinding(kind=OFF)]
-        return [
+            return alerts or [HealthFinding(kind=OFF)]
+        return alerts + [
             HealthFinding(
                 kind=f"output_{each.state}",
                 subject=each.name,

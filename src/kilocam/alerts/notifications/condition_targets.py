@@ -9,6 +9,7 @@ from typing import Literal
 
 from kilocam.alerts.abilities import CameraAbility
 from kilocam.alerts.condition import Condition
+from kilocam.alerts.notifications.masked_signals import MaskedSignals
 from kilocam.alerts.notifications.rules import RuleConditions
 from kilocam.alerts.notifications.service import NotificationService
 from kilocam.alerts.recognised_targets import RecognisedTargets, may_see_names
@@ -115,6 +116,7 @@ class ConditionTargets:
     load_drawn_rules: Callable[[Caller], Awaitable[Sequence[CameraZone]]]
     load_abilities: Callable[[Caller], Awaitable[tuple[Sequence[CameraAbility], frozenset[str]]]]
     has_vision_model: Callable[[Caller, Collection[str]], Awaitable[bool]]
+    masked_signals: MaskedSignals
 
     async def load(self, caller: Caller, conditions: Sequence[Condition] = ()) -> RuleTargets:
         """What exists; drawn rules and abilities are only read if a condition needs them."""
@@ -174,14 +176,13 @@ class ConditionTargets:
         return recognised.warning(given, targets.cameras_of(given, user))
 
     async def review(self, caller: Caller, given: Condition, user: Principal | None = None) -> str:
-        """Both for a new condition of the caller, or of `user`."""
+        """Check a new condition of the caller, or of `user`, and return its warning."""
+        user = user or caller.principal.as_member_of(caller.tenant)
         if not given.implied_classes:
-            return ""
+            return await self.masked_signals.warning([given], user)
         targets = await self.load(caller, [given])
         await self.check_recognised(caller, given, targets)
-        return await self.warning(
-            given, targets, user or caller.principal.as_member_of(caller.tenant)
-        )
+        return await self.warning(given, targets, user)
 
     async def _recognised(self, targets: RuleTargets, user: Principal) -> RecognisedTargets:
         return RecognisedTargets(

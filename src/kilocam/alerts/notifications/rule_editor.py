@@ -166,6 +166,14 @@ class RuleEditor:
             return await self.absences.count_messages(user, rule)
         return await self.count_messages(caller, rule, named, drawn_us)
 
+    async def preview_warning(self, caller: Caller, given: RuleConditions) -> str:
+        """Which events of a rule masks hide from the caller, in the present language."""
+        searches = self.service.searches
+        listed = await searches.list_searches(caller.tenant) if given.trigger == "search" else ()
+        searched = [each.condition for each in listed if each.name == given.search]
+        user = caller.principal.as_member_of(caller.tenant)
+        return await self.targets.masked_signals.warning([*searched, given], user)
+
     async def list_zones(self, caller: Caller) -> list[tuple[CameraZone, list[NotificationRule]]]:
         """The zones of the caller's cameras, each with the rules of all users that name it."""
         targets = await self.targets.load(caller)
@@ -220,7 +228,8 @@ class RuleEditor:
                         fired_us=fired.get(rule.id),
                         obstacle=None if is_unknown else obstacle,
                         outdated_regions=outdated[rule.id],
-                        warning=await self.targets.warning(condition, targets, user),
+                        warning=await self.targets.warning(condition, targets, user)
+                        or await self.targets.masked_signals.warning([condition, rule], user),
                         note=rule.schedule.describe_location(zone) if rule.schedule else "",
                     )
                 )

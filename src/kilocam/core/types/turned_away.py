@@ -62,6 +62,11 @@ def drawn_masks(redactions: Redactions) -> Redactions:
     return tuple(each for each in redactions if not isinstance(each, TurnedAway))
 
 
+def has_drawn_mask(redactions: Redactions) -> bool:
+    """Whether an area is hidden; a blur is none."""
+    return not all(isinstance(each, str) for each in drawn_masks(redactions))
+
+
 def masks_during(redactions: Redactions, start_us: int, end_us: int | None = None) -> Redactions:
     """What is hidden in the picture of a moment, or in any picture up to `end_us`."""
     is_away = is_turned_away(redactions, start_us, end_us)

@@ -7,7 +7,7 @@ from kilocam.core.types.camera_rules import Redactions, touches_mask
 from kilocam.core.types.geometry import Box, contains
 from kilocam.core.types.object_classes import KIND_OF, SOUND, SPEECH, TEXT
 from kilocam.core.types.rotation import masks_at
-from kilocam.core.types.turned_away import drawn_masks, masks_during
+from kilocam.core.types.turned_away import has_drawn_mask, masks_during
 from kilocam.events.kinds.reported_events import EventSource
 from kilocam.events.plates.disclosure import disclose_plate, is_masked
 from kilocam.events.types import Event
@@ -59,8 +59,7 @@ def mask_event(event: Event, hidden: Redactions) -> Event | None:
     """
     if not hidden:
         return event
-    has_mask = not all(isinstance(each, str) for each in drawn_masks(hidden))
-    if has_mask and event.source is EventSource.CAMERA and _is_seen(event):
+    if event.source is EventSource.CAMERA and _is_seen(event) and has_drawn_mask(hidden):
         return None
     is_touched = is_masked(event, hidden)
     has_digits = event.plate or any(map(str.isdigit, "".join((event.text, *event.tags))))

@@ -63,6 +63,7 @@ class Dock:
             load_drawn_rules=zones.drawn_rules,
             load_abilities=AllAbilities(service.abilities, regions).load,
             has_vision_model=AsyncMock(),
+            masked_signals=AsyncMock(),
         )
 
     async def watch(self, name, absence, client=None, **rule):

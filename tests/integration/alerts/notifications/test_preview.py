@@ -47,7 +47,8 @@ async def test_preview_counts_what_the_rule_sends_of_the_cameras_of_its_user(api
     monkeypatch.setattr("kilocam.alerts.past._PAGE", 2)
     monkeypatch.setattr(preview, "_MAX_EVENTS", 2)
     assert (await ask(ann))["since"]
-    assert await ask(ben, quiet_s=0) == {"messages": 1, "since": None, "silent_regions": []}
+    whole = {"messages": 1, "since": None, "warning": "", "silent_regions": []}
+    assert await ask(ben, quiet_s=0) == whole
 
 
 async def test_renamed_zone_keeps_its_alerts_and_events_and_is_found_by_its_title(api):

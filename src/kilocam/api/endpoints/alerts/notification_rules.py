@@ -19,7 +19,8 @@ from kilocam.alerts.notifications.rules import PresetTurn, RuleLanguage
 from kilocam.api.catalogue import Catalogue, EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.cameras.camera_controls import PresetList
 from kilocam.core import format_time, now_us
-from kilocam.core.types.api_model import ApiModel, Nothing, WholeList
+from kilocam.core.languages import ENGLISH, use_language
+from kilocam.core.types.api_model import ApiModel, Language, Nothing, WholeList
 from kilocam.events.kinds.sounds import SOUNDS
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Role
@@ -50,7 +51,10 @@ class NotificationRuleOut(RuleLanguage, RuleConditions, OneNotificationRule):
     ] = ()
     warning: Annotated[
         str,
-        Field(description="What its sound, state, parcel, face or name lacks, in its language."),
+        Field(
+            description="Why it misses events, in its language: a sound, state, parcel, face or "
+            "name is not set up, or a mask hides a camera's own detections."
+        ),
     ] = ""
     note: Annotated[str, Field(description="Whose sun a schedule without a place has.")] = ""
 
@@ -83,6 +87,7 @@ class PreviewNotificationRule(ApiModel):
     """A rule for events or for a saved search, which need not be stored."""
 
     rule: RuleConditions
+    language: Annotated[Language, Field(description="Of the warning. Default: English.")] = ""
 
 
 class RulePreviewOut(RegionalAnswer):
@@ -96,6 +101,9 @@ class RulePreviewOut(RegionalAnswer):
         str | None,
         Field(description="Start of a shorter time: there are many events, or the search is new."),
     ]
+    warning: Annotated[
+        str, Field(description="Names the cameras whose own detections a mask hides from it.")
+    ] = ""
 
 
 class DeliveryOut(ApiModel):
@@ -176,7 +184,10 @@ class NotificationRuleEndpoints(EndpointSet):
     async def preview(self, caller: Caller, given: PreviewNotificationRule) -> RulePreviewOut:
         """Apply a rule to stored events, as the caller sees them."""
         count, since_us = await self._editor.preview(caller, given.rule)
-        return RulePreviewOut(messages=count, since=format_time(since_us) if since_us else None)
+        with use_language(given.language or ENGLISH):
+            warning = await self._editor.preview_warning(caller, given.rule)
+        since = format_time(since_us) if since_us else None
+        return RulePreviewOut(messages=count, since=since, warning=warning)
 
     @endpoint(
         name="list_zones",

@@ -9,7 +9,7 @@ from contextlib import suppress
 
 from kilocam.cameras.onvif.service.cameras import OnvifCamera
 from kilocam.core.types.camera_rules import Redactions
-from kilocam.core.types.turned_away import drawn_masks
+from kilocam.core.types.turned_away import has_drawn_mask
 from kilocam.fleet import FleetNotFound, FleetUnavailable
 
 POLL_S = 5.0
@@ -26,7 +26,6 @@ class MaskTrigger:
         assigned = camera.assigned
         while assigned.options.camera_events == "replace" and not assigned.paused:
             with suppress(FleetNotFound, FleetUnavailable):  # the last answer still applies
-                hidden = drawn_masks(await self._load_masks(assigned.tenant, assigned.camera))
-                has_mask = not all(isinstance(each, str) for each in hidden)
+                has_mask = has_drawn_mask(await self._load_masks(assigned.tenant, assigned.camera))
                 camera.report_camera_events("trigger" if has_mask else "replace")
             await asyncio.sleep(POLL_S)

@@ -8,6 +8,7 @@ from kilocam.alerts.health.camera_checks import CameraChecks
 from kilocam.alerts.health.failure_checks import FailureChecks
 from kilocam.alerts.health.service import HealthService
 from kilocam.alerts.health.system_checks import SystemChecks
+from kilocam.alerts.notifications.masked_signals import MaskedSignals
 from kilocam.cameras.types.analysis_effort import EffortReports
 from kilocam.core import Clock
 from kilocam.core.files import read_text_or_empty
@@ -41,6 +42,7 @@ def build_health(
     fleet, run_dir = stores.fleet, installation.data.run
     shared = fleet.documents if installation.is_shared else None
     has_copies = installation.is_shared or installation.settings.storage.cold
+    signals = MaskedSignals(notifying.service, fleet, stores.site_links.directory)
     system = SystemChecks(
         storage=ReportReader(StorageReport, run_dir, shared),
         copies=ReportReader(StoreReport, run_dir, shared) if has_copies else None,
@@ -52,6 +54,7 @@ def build_health(
         model_report=model_report,
         model_states=model_states,
         devices=lambda: read_text_or_empty(run_dir / DEVICES_FILE),
+        check_alerts=signals.find_problems,
     )
     cameras = CameraChecks(
         fleet,

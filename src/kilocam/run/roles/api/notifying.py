@@ -12,6 +12,7 @@ from kilocam.alerts.notifications.absences import CHECK_S, AbsenceWatcher
 from kilocam.alerts.notifications.apprise_services import ServiceSender
 from kilocam.alerts.notifications.condition_targets import ConditionTargets
 from kilocam.alerts.notifications.digest_mailer import DigestMailer
+from kilocam.alerts.notifications.masked_signals import MaskedSignals
 from kilocam.alerts.notifications.notified_events import NotifiedEvents
 from kilocam.alerts.notifications.problems.notifier import ProblemNotifier
 from kilocam.alerts.notifications.rule_actions import RuleActions
@@ -116,6 +117,7 @@ def build_notifying(
         load_drawn_rules=zones.drawn_rules,
         load_abilities=AllAbilities(service.abilities, regions).load,
         has_vision_model=share_vision_check(regions, judge),
+        masked_signals=MaskedSignals(service, stores.fleet, sites),
     )
     rules = RuleEditor(
         service=service,

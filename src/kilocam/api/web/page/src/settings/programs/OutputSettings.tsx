@@ -80,7 +80,8 @@ function OutputState({ status, reload }: { status: StreamOut; reload: () => void
   const [outcome, setOutcome] = useState("");
   const resend = attempt(async () => {
     const result = await run("resend_dead_letters", { name }).finally(reload);
-    setOutcome(t("Delivered: {0}. Refused again: {1}.", Number(result.delivered), Number(result.refused)));
+    const hidden = result.hidden ? ` ${t("Deleted because of a mask: {0}.", Number(result.hidden))}` : "";
+    setOutcome(t("Delivered: {0}. Refused again: {1}.", Number(result.delivered), Number(result.refused)) + hidden);
   });
   return (
     <div class="bar">
