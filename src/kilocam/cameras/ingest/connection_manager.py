@@ -35,6 +35,7 @@ from kilocam.cameras.ingest.poll_wheel import PollWheel
 from kilocam.cameras.ingest.reconnect import ReconnectLimiter, backoff_s, failures_after_session
 from kilocam.cameras.ingest.transport.certificate_pins import CertificatePins
 from kilocam.cameras.ingest.transport.choice import TransportChoice
+from kilocam.cameras.ingest.video_check import KEYLESS
 from kilocam.cameras.ingest.video_history import ReadSessions, had_video, has_video_track
 from kilocam.core import CameraKey, CameraSession, Clock, Gap, GapCause, redact_camera_url
 
@@ -241,7 +242,8 @@ class ConnectionManager:
             reason = _SOUND_ONLY if camera.lookout else stream.notice
         else:
             state, reason = CameraState.CONNECTING, camera.lack
-            cause = GapCause.SILENT if stream.lack else camera.cause
+            causes = {"": camera.cause, KEYLESS: GapCause.PROTOCOL}
+            cause = causes.get(stream.lack, GapCause.SILENT)
             last_us = stream.end_us if stream.has_begun else camera.last_packet_us
         return tuple.__new__(
             CameraStatus,

@@ -56,6 +56,8 @@ class PieceStamper(StamperState):
         "_stamp_usual",
         "_started_us",
         "_tenant",
+        "first_key_us",
+        "first_us",
         "stalls",
     )
 
@@ -88,6 +90,8 @@ class PieceStamper(StamperState):
         """Of the last pause of a second or more: its end, the frames before it, and its length."""
         self._key_us = self.gop_us = 0
         """Wall time of the last key frame, and its distance from the one before."""
+        self.first_us = self.first_key_us = 0
+        """Wall time of the first frame, and of the first key frame; 0 without one."""
         self.end_us = 0
         """End of the received footage (wall time); 0 without any."""
         self.has_media_arrived = False
@@ -120,6 +124,7 @@ class PieceStamper(StamperState):
         arrival_us, stamp_usual = self.note_arrival(now_us), self._stamp_usual
         for scanned in pieces:
             if stamp_usual and (piece := stamp_usual(Piece, self, scanned, arrival_us)):
+                self.first_key_us = self.first_key_us or piece.key_us
                 self._sink.append(piece)
                 continue
             if scanned.flags > _KEY and self._is_slow_frame(scanned, arrival_us):
@@ -190,6 +195,7 @@ class PieceStamper(StamperState):
             if key_offset >= 0:
                 key_us = wall_of(key_ts * 1_000_000 // rate)
                 self.gop_us, self._key_us = key_us - (self._key_us or key_us), key_us
+                self.first_key_us = self.first_key_us or key_us
             self.end_us = wall_us + duration_us
             if key_offset >= 0:
                 self._is_decodable = True
@@ -215,7 +221,7 @@ class PieceStamper(StamperState):
         packets follows it.
         """
         pause_us, max_us = until_us - self.end_us if self.end_us else 0, self.max_pause_us
-        self._pause = until_us, self.frames, pause_us
+        self._pause, self.first_us = (until_us, self.frames, pause_us), self.first_us or until_us
         if not 0 < pause_us <= max_us or flags & (PieceFlag.LOST | PieceFlag.DAMAGED):
             self._write_gap(until_us, now_us)
             return
@@ -251,7 +257,10 @@ class PieceStamper(StamperState):
         is_recorder_frozen = now_us - freeze_end < 2 * MIN_GAP_US and freeze_end > freeze_start
         cause = GapCause.RECORDER_FROZEN if is_recorder_frozen else GapCause.STALLED
         self.stalls += 1
-        gap = Gap(start_us=start_us, end_us=until_us, cause=cause)
+        self.store_gap(Gap(start_us=start_us, end_us=until_us, cause=cause))
+
+    def store_gap(self, gap: Gap) -> None:
+        """Store a gap of the session's camera."""
         self._sink.gap(self._tenant, self._camera, gap)
 
     def _follow_clock(self) -> None:
@@ -269,7 +278,7 @@ class PieceStamper(StamperState):
                 cause=GapCause.UNKNOWN,
                 detail=f"the recorder's clock was set forward by {by_us // 1_000_000} s",
             )
-            self._sink.gap(self._tenant, self._camera, gap)
+            self.store_gap(gap)
         self.end_us += by_us
         self._pause = self._pause[0] + by_us, self._pause[1], self._pause[2]
 

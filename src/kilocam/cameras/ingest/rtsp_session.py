@@ -379,6 +379,7 @@ class RtspSession(SessionState):
         """Pass on all remaining data at the end of the session."""
         self._release_start_buffer(now_us)
         self._stamper.release(self._scanner.finish(), now_us)
+        self._video.finish()
 
     def _release_start_buffer(self, now_us: int) -> None:
         buffered, self._start_buffer = self._start_buffer, None

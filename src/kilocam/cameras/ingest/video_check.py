@@ -1,8 +1,13 @@
-"""Tells whether a session delivers video, and ends one that has not for too long."""
+"""Tells whether a session delivers video, and ends one that has not for too long.
+
+Pictures before the first key frame cannot be decoded. They are stored, with their sound, but
+after the usual wait a gap is stored over them.
+"""
 
 from kilocam.cameras.ingest.errors import NoVideo
 from kilocam.cameras.ingest.piece_stamper import PieceStamper
-from kilocam.core import SECOND_US, GapCause
+from kilocam.core import SECOND_US, Gap, GapCause
+from kilocam.core.types.footage import NO_KEY_FRAMES
 
 REPORT_US = 5_000_000
 """The time between two rounds of a session's periodic tasks."""
@@ -11,6 +16,12 @@ MEDIA_SILENCE_US = 30_000_000
 _STOPPED_US = 10_000_000
 KEYLESS_US = 70_000_000
 """More than the longest GOP that can be played. A new session usually begins with a key frame."""
+_USUAL_WAIT_US = 15_000_000
+"""For the first key frame. The first round comes early, so this is at least 10 s."""
+KEYLESS = (
+    f"{NO_KEY_FRAMES}, so nothing can be played or analysed; restart the camera, and set its key "
+    "frame interval to 2 s"
+)
 
 
 class VideoCheck:
@@ -22,7 +33,15 @@ class VideoCheck:
         has_keys: key frames of its codec are recognised.
     """
 
-    __slots__ = ("_has_keys", "_keyless", "_media", "_playable", "_silent", "_stamper")
+    __slots__ = (
+        "_gap_end_us",
+        "_has_keys",
+        "_keyless",
+        "_media",
+        "_playable",
+        "_silent",
+        "_stamper",
+    )
 
     def __init__(self, stamper: PieceStamper, media: str, *, has_keys: bool) -> None:
         self._stamper = stamper
@@ -30,6 +49,8 @@ class VideoCheck:
         self._has_keys = has_keys
         self._silent = -1  # the first round runs before media can arrive
         self._keyless = self._playable = 0
+        self._gap_end_us = 0
+        """End of the stored gap before the first key frame; 0 without one."""
 
     @property
     def has_begun(self) -> bool:
@@ -39,6 +60,8 @@ class VideoCheck:
     @property
     def lack(self) -> str:
         """What is missing, if that has lasted too long for the camera's frame rate; else empty."""
+        if self._gap_end_us and not self.has_begun:
+            return KEYLESS
         if self._silent > 1 and not self._stamper.has_media_arrived:
             limit_us = max(_STOPPED_US, self._stamper.max_pause_us)
             if self._silent * REPORT_US >= limit_us:
@@ -54,14 +77,25 @@ class VideoCheck:
         elif self._has_keys and stamper.has_media_arrived and stamper.frames > 1:
             self._keyless += 1
         stamper.has_media_arrived = False
+        if self._gap_end_us or (self._keyless * REPORT_US >= _USUAL_WAIT_US and not self.has_begun):
+            self._extend_gap()
         if self._silent * REPORT_US >= MEDIA_SILENCE_US:
             raise NoVideo(
                 f"no {self._media} for {MEDIA_SILENCE_US // SECOND_US} s on an open connection; "
                 "reconnecting"
             )
         if self._keyless * REPORT_US >= KEYLESS_US:
-            raise NoVideo(
-                f"no picture could be decoded for {KEYLESS_US // SECOND_US} s, as no key frame "
-                "came; restart the camera, and set its key frame interval to 2 s",
-                GapCause.PROTOCOL,
-            )
+            raise NoVideo(KEYLESS, GapCause.PROTOCOL)
+
+    def finish(self) -> None:
+        """Store the rest of the gap when the session ends; one without a key frame is all gap."""
+        if self._gap_end_us or (self._has_keys and self._stamper.frames and not self.has_begun):
+            self._extend_gap()
+
+    def _extend_gap(self) -> None:
+        stamper = self._stamper
+        start_us = self._gap_end_us or stamper.first_us
+        if (end_us := stamper.first_key_us or stamper.end_us) > start_us:
+            gap = Gap(start_us=start_us, end_us=end_us, cause=GapCause.PROTOCOL, detail=KEYLESS)
+            stamper.store_gap(gap)
+            self._gap_end_us = end_us

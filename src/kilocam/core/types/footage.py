@@ -160,6 +160,10 @@ class Span:
     """In the coverage of a camera: retention has left only key frames of this range."""
 
 
+NO_KEY_FRAMES = "the camera sends no key frames"
+"""Stored gaps are recognised by this start of their detail, so it must not change."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Gap:
     """A time range without footage, and its cause: [start_us, end_us)."""
@@ -168,6 +172,11 @@ class Gap:
     end_us: int
     cause: GapCause
     detail: str = ""
+
+    @property
+    def lacks_key_frames(self) -> bool:
+        """Whether its recorder may have stored pictures in it, of which none can be decoded."""
+        return self.cause is GapCause.PROTOCOL and self.detail.startswith(NO_KEY_FRAMES)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -14,7 +14,7 @@ from kilocam.recording.log.gop_tracker import MAX_GOP_US
 from kilocam.recording.log.index import JITTER_TOLERANCE_US, IndexEntry
 from kilocam.recording.log.read.coverage import (
     build_coverage,
-    footage_spans,
+    decodable_spans,
     mark_stills,
     with_away,
     with_erased,
@@ -101,15 +101,15 @@ class Archive:
         """Spans and gaps together; they fill the time without overlap."""
         low, high = from_us - 2 * JITTER_TOLERANCE_US, to_us + 2 * JITTER_TOLERANCE_US
         found = self._finder.find(key, low, high, outline=True)
-        footage = footage_spans(found.files, low, high)
         with RecordReader(self._files, self._cipher) as reader:
-            gaps = [
-                reader.gap(camera_file, entry)
+            stored = [
+                (camera_file.epoch, reader.gap(camera_file, entry))
                 for camera_file in found.files
                 for entry in camera_file.entries
                 if entry.kind == RecordKind.GAP and entry.overlaps(low, high)
             ]
-        gaps = with_away(gaps, footage, found)
+        footage = decodable_spans(found.files, stored, low, high)
+        gaps = with_away([gap for _, gap in stored], footage, found)
         if erased := self.erasures.current().within(key, low, high):
             footage, gaps = with_erased(footage, gaps, erased)
         lower, upper = self._bounds(key, low, high, [*footage, *gaps])

@@ -1,6 +1,6 @@
 """Computes the coverage of a camera: footage and gaps that fill the time without overlap.
 
-docs/design/record.md, "Coverage", has the rules C1 to C6.
+docs/design/record.md, "Coverage", has the rules C1 to C7.
 """
 
 from bisect import bisect_right
@@ -36,6 +36,18 @@ def footage_spans(files: Iterable[CameraEntries], from_us: int, to_us: int) -> l
         for entries in epochs.values()
         for entry in joined_pieces(entries)
     ]
+
+
+def decodable_spans(
+    files: Sequence[CameraEntries], gaps: Iterable[tuple[int, Gap]], from_us: int, to_us: int
+) -> list[Span]:
+    """Like `footage_spans`, without pictures that lack a key frame (C7); gaps have their epoch."""
+    keyless = group_values((epoch, gap) for epoch, gap in gaps if gap.lacks_key_frames)
+    spans = footage_spans((file for file in files if file.epoch not in keyless), from_us, to_us)
+    for epoch, its_gaps in keyless.items():
+        stored = footage_spans((file for file in files if file.epoch == epoch), from_us, to_us)
+        spans += (part for part, is_gap in split_spans(stored, _times(its_gaps)) if not is_gap)
+    return spans
 
 
 def joined_pieces(entries: Iterable[IndexEntry]) -> list[IndexEntry]:
