@@ -49,7 +49,7 @@ recorder:
   processes: 1
   # Labels to which cameras can be pinned, such as site=harbour.
   labels: []
-  # Footage may fill 95 % of it.
+  # Footage may fill 95 % of it, or of the largest size that the claim has had.
   volume: {size: 500Gi, storageClass: ""}
   resources:
     requests: {cpu: 500m, memory: 768Mi}

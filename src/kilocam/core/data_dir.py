@@ -62,6 +62,11 @@ class DataDir:
         return self.root / "storage.json"
 
     @property
+    def largest_size(self) -> Path:
+        """The size limit for `storage.never_shrink`; valid on this machine only."""
+        return self.root / "largest-size"
+
+    @property
     def footage_maps(self) -> Path:
         """Which machine has footage of which camera and time; made again if it is lost."""
         return self.root / "footage-maps"

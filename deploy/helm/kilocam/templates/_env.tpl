@@ -50,6 +50,12 @@
 - {name: KILOCAM_RTSP__UDP, value: "false"}
 {{- end }}
 {{- if eq .role "recorder" }}
+{{- /* A claim stays large after a rollback to a smaller size. A limit in `extraEnv` counts as it is. */}}
+{{- $hasLimit := false }}
+{{- range $values.extraEnv }}{{ if eq (.name | default "" | upper) "KILOCAM_STORAGE__MAX_SIZE" }}{{ $hasLimit = true }}{{ end }}{{ end }}
+{{- if not $hasLimit }}
+- {name: KILOCAM_STORAGE__NEVER_SHRINK, value: "true"}
+{{- end }}
 - {name: KILOCAM_MACHINE__RECORDERS, value: {{ quote $values.recorder.processes }}}
 - {name: KILOCAM_MACHINE__LABELS, value: {{ toJson $values.recorder.labels | quote }}}
 {{- else if and (eq .role "api") $values.api.trustedProxies }}

@@ -24,7 +24,14 @@ from kilocam.run.supervisor.status import DataLock
 
 _FOLDERS = ("assignments", "certificate-pins", "films")
 """Folders of the data directory that are copied, in addition to all files in it."""
-_EXCLUDED = ("keys.json", "storage.json", "clock.json", "last-time.json", STATE_FILE)
+_EXCLUDED = (
+    "keys.json",
+    "storage.json",
+    "largest-size",
+    "clock.json",
+    "last-time.json",
+    STATE_FILE,
+)
 """The keys are copied separately; another machine has other disks and another clock."""
 
 

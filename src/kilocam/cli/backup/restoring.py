@@ -144,7 +144,7 @@ def _find_old_data(installation: Installation, *, replace: bool) -> list[Path]:
         for path in root.iterdir()
         # The keys of footage stay with the footage, which may be newer than the backup.
         if path.name not in ("run", "footage", "footage-keys", "version", "storage.json")
-        and path.name not in (installation.data.erasures.name, STATE_FILE)
+        and path.name not in (installation.data.erasures.name, STATE_FILE, "largest-size")
         and not path.name.startswith(_REPLACED)
         and path.suffix not in TEMPORARY
         and (path.is_file() or any(path.iterdir()))

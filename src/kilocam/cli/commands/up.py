@@ -8,8 +8,10 @@ from kilocam.cli.options import config_option, data_option
 from kilocam.cli.settings_check import check_settings
 from kilocam.cli.startup import EDGE_ROLES, ROLES, Startup, choose_address, listen_address
 from kilocam.core import ConfigError
+from kilocam.core.data_dir import DataDir
 from kilocam.core.settings import Settings, load_settings
 from kilocam.run.installation.installation import Installation
+from kilocam.run.installation.largest_size import with_largest_size
 from kilocam.run.installation.local_machine import is_machine_name
 from kilocam.run.supervisor.logging_setup import use_json_log
 
@@ -67,4 +69,5 @@ def up(*, config: Path | None, data: Path, http: str | None, roles: str, name: s
     address = listen_address(http or settings.http.listen)
     if "api" in chosen:
         address = choose_address(*address)
+    settings = with_largest_size(settings, DataDir(data))
     Startup(Installation.load(data, settings), address, chosen, click.echo, config=config).run()

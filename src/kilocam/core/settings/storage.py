@@ -36,6 +36,9 @@ class StorageSettings(Section):
     max_size: SizeBytes | None = None
     """Limit for the footage of all cameras. The oldest footage is deleted first. Default: the
     space that each disk has for footage, less a fifth of it or at most 50 GB."""
+    never_shrink: bool = False
+    """Use the largest `max_size` with which this data directory was started while this was set.
+    The Helm chart sets it, so that a rollback deletes no footage."""
     encrypt: bool = False
     """Encrypt new footage and kept clips with a key for each tenant. Set it on all machines."""
     cold: Annotated[str, checked_by(lambda text: text and parse_store_url(text))] = ""
