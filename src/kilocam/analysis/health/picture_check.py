@@ -61,6 +61,8 @@ class PictureCheck:
         self._usual: SceneView | None = None
         self._other: SceneView | None = None
         """The view since the usual one was last recognised."""
+        self._recognised_us = 0
+        """When the usual view was last recognised, or else when the first picture came."""
         self._dark_edges: Edges | None = None
         self._seen: dict[FaultLabel, tuple[bool, int]] = {}
         """Whether the last pictures showed a fault, and since when."""
@@ -89,6 +91,8 @@ class PictureCheck:
         self._at_us = at_us
         scene = measure_scene(grey)
         likeness = compare_edges(self._usual.edges, scene.edges) if self._usual else 0.0
+        if likeness >= _RECOGNISED or not self._recognised_us:
+            self._recognised_us = at_us
         if self._is_blank(scene, likeness):
             self._check_blank(scene, likeness)
         else:
@@ -109,6 +113,8 @@ class PictureCheck:
         """The usual view, if it has changed enough to be saved again."""
         if self._usual is None or not self._usual.is_settled(self._at_us):
             return None
+        if self._other is not None:  # saved now, it would count as a view from after any turn
+            return None
         blur = self.verdicts.get("out_of_focus")
         starts = self._usual.since_us, blur.since_us if blur and blur.is_present else 0
         if starts == self._taken[0] and abs(self._at_us - self._taken[1]) < _SAVE_VIEW_US:
@@ -119,6 +125,7 @@ class PictureCheck:
     def forget_view(self) -> None:
         """Learn the view anew, because the camera was turned on purpose."""
         self._usual = self._other = None
+        self._recognised_us = 0
         for label in ("moved", "covered", "out_of_focus"):
             self._seen.pop(label, None)
             self.verdicts.pop(label, None)
@@ -242,6 +249,7 @@ class PictureCheck:
             at_us=self._at_us,
             text=_TEXTS[label],
             view_since_us=self._usual.since_us if self._usual else 0,
+            recognised_us=self._recognised_us,
         )
         return self.verdicts[label]
 

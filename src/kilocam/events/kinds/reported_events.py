@@ -79,3 +79,5 @@ class FaultVerdict:
     """What was measured."""
     view_since_us: int = 0
     """For a fault of the picture: since when the camera has had its usual view; 0 if unknown."""
+    recognised_us: int = 0
+    """For a fault of the picture: when a picture last showed that view; 0 if unknown."""

@@ -90,8 +90,12 @@ class CameraFaultStore:
     async def usual_views(self, tenant: str, cameras: Sequence[str]) -> dict[str, bytes]:
         """The results of `save_usual_views`, except those of cameras that were turned since."""
         with suppress(EventsNotFound):  # the tenant was deleted
-            rows = await self._run("views", tenant, cameras, TURN_US)
-            return {row["camera"]: row["usual_view"] for row in rows}
+            turned_us = _by_camera(await self._run("turns", tenant, cameras))
+            return {
+                row["camera"]: row["usual_view"]
+                for row in await self._run("views", tenant, cameras)
+                if row["saved_us"] > turned_us.get(row["camera"], 0) + TURN_US
+            }
         return {}
 
     async def save_usual_views(self, tenant: str, views: Mapping[str, bytes]) -> None:
@@ -126,13 +130,14 @@ async def _apply(
         for row in await transaction.fetch(_SQL["lasting"], tenant, cameras)
         if not row["of_site"]
     }
-    turns = await transaction.fetch(_SQL["turns"], tenant, cameras)
-    turned_us = {row["camera"]: row["turned_us"] for row in turns}
+    turned_us = _by_camera(await transaction.fetch(_SQL["turns"], tenant, cameras))
     begun, ended, extended, turned = [], [], [], []
     for place, verdict in {(each.key.camera, each.label): each for each in verdicts}.items():
         fault = known.get(place)
         if fault is None and verdict.is_present:
-            is_turn = turned_us.get(place[0], 0) + TURN_US >= verdict.since_us
+            # A camera may have been turned while it gave no pictures, long before the fault.
+            usual_us = min(verdict.since_us, verdict.recognised_us or verdict.since_us)
+            is_turn = turned_us.get(place[0], 0) + TURN_US >= usual_us
             if is_turn and verdict.label in _CAUSED_BY_TURNS:
                 turned.append(verdict)
             else:
@@ -151,6 +156,10 @@ async def _apply(
     lasting = [_fault(each) for each in (*begun, *oldest)]
     await save_lasting_faults(transaction, tenant, lasting, [each.id for each in ended])
     return turned
+
+
+def _by_camera(turns: Sequence[Row]) -> dict[str, int]:
+    return {row["camera"]: row["turned_us"] for row in turns}
 
 
 def _event(verdict: FaultVerdict) -> ReportedEvent:

@@ -56,10 +56,9 @@ select $1, key, value from jsonb_each($2::jsonb) order by key
 on conflict (tenant, camera) do update set rates = excluded.rates;
 
 -- name: views
--- The usual views of some cameras, if they were saved well after the last turn ($3 microseconds).
-select camera, usual_view from camera_health
-where tenant = $1 and camera = any($2::text[]) and usual_view is not null
-  and (turned is null or view_saved > turned + $3::bigint * interval '1 microsecond');
+-- The usual views of some cameras, and when they were saved.
+select camera, usual_view, view_saved as saved_us from camera_health
+where tenant = $1 and camera = any($2::text[]) and usual_view is not null;
 
 -- name: put_views
 -- Saves the usual views of some cameras.
