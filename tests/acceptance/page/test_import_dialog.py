@@ -7,6 +7,8 @@ from playwright.sync_api import expect
 from testlib.page_user import PATIENCE_MS, Person
 from tests.acceptance.page.screen import drop_files, eventually, hold_requests
 
+from kilocam.client import Client
+
 LIMITS = {"max_bytes": 2_000_000, "free_bytes": 1_000_000, "max_files": 2}
 
 
@@ -87,3 +89,52 @@ def test_folder_of_frigate_goes_to_its_cameras_in_batches(user, system, video, t
         span = {"from": "2022-05-06T07:00:00Z", "to": "2022-05-06T07:00:03Z"}
         call.fulfill(json={"state": "succeeded", "result": {"camera": camera, "notes": [], **span}})
     user.page.wait_for_url("**/#/camera/gate?film=*")
+
+
+@pytest.fixture
+def removed_porch(system):
+    with Client(system.url, system.token) as admin:
+        admin.add_camera(id="old-porch", url="rtsp://127.0.0.1:9/", enabled=False, same_camera=True)
+        admin.remove_camera(id="old-porch")
+
+
+@pytest.mark.parametrize("name", ["2022-05-06_07-05-00.mp4", "2022-05-06/07/old-porch/05.00.mp4"])
+@pytest.mark.usefixtures("removed_porch")
+def test_video_continues_a_removed_camera_by_choice(user, system, video, tmp_path, name):
+    (path := tmp_path / "recordings" / name).parent.mkdir(parents=True)
+    path.write_bytes(video)
+    calls = hold_requests(user.page, "**/imports")
+    drop_files(user.page, tmp_path / "recordings")
+    if "old-porch" in name:
+        user.front.get_by_label("The same as the removed cameras: old-porch").check()
+    else:
+        user.front.get_by_label("New or returning").select_option("old-porch")
+    user.check(f"import-same-camera-{path.stem}")
+    user.click("Import")
+    eventually(user.page, lambda: calls)
+    sent = calls[0].request
+    assert (sent.url.split("/")[-2], sent.post_data_json["same_camera"]) == ("old-porch", True)
+    [file] = sent.post_data_json["files"]
+    assert user.page.request.delete(f"{system.url}/v1/uploads/{file['upload']}").ok
+    calls[0].fulfill(json={"state": "cancelled"})
+
+
+@pytest.mark.usefixtures("removed_porch")
+def test_frigate_file_continues_a_removed_camera_by_choice(user, tmp_path):
+    inputs = "[{path: 'rtsp://127.0.0.1:9/porch', roles: [record]}]"
+    (path := tmp_path / "config.yml").write_text(
+        f"cameras:\n  old-porch:\n    ffmpeg:\n      inputs: {inputs}\n"
+    )
+    drop_files(user.page, path)
+    ids = user.front.locator(".frigate-rows b")
+    expect(ids).to_have_text(["old-porch-new"], timeout=PATIENCE_MS)
+    user.front.get_by_label("The same as the removed cameras: old-porch").check()
+    expect(ids).to_have_text(["old-porch"], timeout=PATIENCE_MS)
+    user.check("frigate-same-camera")
+    calls = hold_requests(user.page, "**/frigate-imports")
+    user.click("Import")
+    eventually(user.page, lambda: calls)
+    sent = calls[0].request.post_data_json
+    assert (sent["same_camera"], sent["dry_run"]) == (True, False)
+    calls[0].fulfill(json={"rows": [], "left_out": [], "removed_ids": []})
+    user.sees("The cameras were imported")

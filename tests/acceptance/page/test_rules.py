@@ -1,6 +1,7 @@
 """Zones and lines drawn in a real Chromium, over a camera's living picture."""
 
 import json
+import re
 import time
 from collections.abc import Iterator
 from itertools import combinations
@@ -25,7 +26,7 @@ from tests.acceptance.page.screen import (
 from tests.acceptance.page.shared_system import RunningSystem
 
 from kilocam.analysis import Contribution, TimedBox, WindowResult, event_id
-from kilocam.core import CameraKey, Window
+from kilocam.core import CameraKey, Window, format_time
 from kilocam.core.bus import StreamPosition
 from kilocam.core.database import TenantDatabase
 from kilocam.events import WindowWriter
@@ -130,6 +131,23 @@ def test_drawn_mask_hides_a_part_from_viewers(view: Page, system: RunningSystem)
     expect(view.get_by_test_id("rules")).to_contain_text("not shown to viewers")
     [rule] = asked(system, "GET", "rules")["items"]
     assert (rule["kind"], len(rule["polygon"])) == ("mask", 4)
+
+
+def test_first_mask_is_not_drawn_on_footage_of_an_earlier_view(
+    page: Page, system: RunningSystem
+) -> None:
+    at_us = system.hour.truth.spec.start_us + 600 * S
+    turns = {"items": [], "view_since": format_time(at_us - 60 * S)}
+    page.route("**/turned-away", lambda route: route.fulfill(json=turns))
+    open_camera(page, system, "hour", at_us)
+    hint = page.get_by_text("so draw on its live picture")
+    with page.expect_response("**/turned-away"):
+        add_rule(page, "mask")
+    with page.expect_response("**/turned-away"):
+        expect(hint).to_have_count(0)
+    turns["view_since"] = format_time(at_us + 1800 * S)
+    expect(hint).to_be_visible()
+    expect(page).not_to_have_url(re.compile("at="))
 
 
 def test_blur_hides_people_and_vehicles_by_default(view: Page, system: RunningSystem) -> None:

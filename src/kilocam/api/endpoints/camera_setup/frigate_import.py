@@ -43,6 +43,9 @@ class FrigateImportOut(ApiModel):
 
     rows: list[FrigateRow]
     left_out: Annotated[list[str], Field(description="Other keys of the file.")]
+    removed_ids: Annotated[
+        list[str], Field(description="Its ids that removed cameras have; see `same_camera`.")
+    ]
 
 
 @dataclass(eq=False, repr=False)
@@ -79,8 +82,12 @@ class FrigateImportEndpoints(EndpointSet):
         variables = parse_variables(given.variables)
         cameras, left_out = convert_settings(given.file, variables, max_cameras=_MAX_CAMERAS)
         importer = FrigateImporter(call, dry_run=given.dry_run, same_camera=given.same_camera)
-        rows = importer.run(cameras, given.file)
-        return FrigateImportOut(rows=[*rows], left_out=left_out)
+        removed = {each["id"] for each in call("GET", "/v1/removed-cameras")["items"]}
+        return FrigateImportOut(
+            rows=[*importer.run(cameras, given.file)],
+            left_out=left_out,
+            removed_ids=[each.id for each in cameras if each.id in removed],
+        )
 
     async def _call(self, caller: Caller, method: str, path: str, fields: dict[str, object]) -> Any:
         [found] = (each for each in self.catalogue if (each.method, each.path) == (method, path))

@@ -6,6 +6,7 @@ import { slug } from "../format";
 import { t } from "../i18n";
 import { isImported } from "../live/cameraState";
 import { useShared } from "../session";
+import { SameCameraField, SameCamerasCheck, useRemovedCameras } from "../settings/SameCamera";
 import { announce, attempt, closeDialog, openDialog, useFocusInDialog } from "../ui/Dialog";
 import { Check, Field, Form, Values, cameraOptions } from "../ui/Form";
 import { IconButton } from "../ui/IconButton";
@@ -121,10 +122,16 @@ function ImportForm({ job }: Given) {
   const unplaced = job.files.find((file) => !job.cameraOf(file));
   const [name] = useState(suggestName((unplaced ?? job.files[0])?.video.name ?? "") || t("Imported footage"));
   const [id, setId] = useState(cameras.find((each) => isImported(each) && each.name === name)?.id ?? "");
+  const removed = useRemovedCameras("");
+  const [returningId, setReturningId] = useState("");
+  const [areSame, setAreSame] = useState(false);
+  const named = new Set(job.files.map((file) => job.cameraOf(file)));
+  const namedRemoved = removed.map((each) => each.id).filter((each) => named.has(each));
   const store = async ({ text }: Values) => {
     const open = job.files.find(({ start }) => start === null);
     if (open) throw ApiError.at(startField(open), t("Tell when {0} begins.", open.video.name));
-    await job.store(id ? { id } : newCamera(text("name").trim() || name, cameras));
+    const added = returningId ? { id: returningId, same_camera: true } : newCamera(text("name").trim() || name, cameras);
+    await job.store(id ? { id } : added, areSame ? namedRemoved : []);
   };
   const own = cameras.filter(({ url, site }) => !site && !url?.startsWith("site:"));
   return (
@@ -141,7 +148,9 @@ function ImportForm({ job }: Given) {
           onValue={setId}
         />
       )}
-      {unplaced && !id && <Field name="name" label={t("Name of the new camera")} initial={name} required />}
+      {unplaced && !id && <SameCameraField removed={removed} n={0} initial={returningId} onValue={setReturningId} />}
+      {unplaced && !id && !returningId && <Field name="name" label={t("Name of the new camera")} initial={name} required />}
+      <SameCamerasCheck ids={namedRemoved} initial={areSame} onValue={setAreSame} />
       <small>{t("The camera's days to keep footage count from today.")}</small>
     </Form>
   );

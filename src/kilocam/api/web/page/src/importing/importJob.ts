@@ -13,7 +13,7 @@ const ATTEMPTS = 4;
 /** `start` is null until the user has told it. */
 export type Uploaded = { video: VideoUpload; start: number | null; modified: number };
 export type StartChoice = { origin: string; reading: string; start: number };
-export type Target = { id: string; name?: string };
+export type Target = { id: string; name?: string; same_camera?: boolean };
 type Batch = { target: Target; files: Uploaded[] };
 
 const sum = (values: number[]): number => values.reduce((all, each) => all + each, 0);
@@ -28,11 +28,12 @@ export function startChoices(file: Uploaded): StartChoice[] {
 const readLike = (file: Uploaded, { origin, reading }: StartChoice): StartChoice | undefined =>
   startChoices(file).find((each) => each.origin === origin && each.reading === reading);
 
-/** One camera each, in order of time. Files that name their camera keep it. */
-function divide(job: ImportJob, chosen: Target, size: number): Batch[] {
+/** One camera each, in order of time. Files that name their camera keep it; `returning` are removed ones that continue. */
+function divide(job: ImportJob, chosen: Target, returning: string[], size: number): Batch[] {
   const byCamera = new Map<string, Batch[]>();
   for (const file of [...job.files].sort((a, b) => a.start! - b.start!)) {
-    const target = job.cameraOf(file) ? { id: job.cameraOf(file) } : chosen;
+    const id = job.cameraOf(file);
+    const target = id ? { id, same_camera: returning.includes(id) } : chosen;
     const batches = byCamera.get(target.id) ?? [];
     if ((batches.at(-1)?.files.length ?? size) >= size) batches.push({ target, files: [] });
     batches.at(-1)!.files.push(file);
@@ -146,11 +147,11 @@ export class ImportJob {
   }
 
   /** Files whose call the server refuses stay in the list, and that refusal is thrown. */
-  async store(chosen: Target): Promise<void> {
+  async store(chosen: Target, returning: string[]): Promise<void> {
     const total = lengthOf(this.files) || 1;
     this.show("importing", 0);
     try {
-      for (const batch of divide(this, chosen, this.batchSize))
+      for (const batch of divide(this, chosen, returning, this.batchSize))
         if (!this.stop.signal.aborted) await this.storeBatch(batch, lengthOf(batch.files) / total);
     } finally {
       this.show(this.results.length && !this.files.length ? "done" : "choosing", 0);
@@ -165,7 +166,7 @@ export class ImportJob {
       start: start === Date.parse(video.start ?? "") ? undefined : iso(start!),
     }));
     try {
-      const result = await runOperation("import_footage", { ...target, same_camera: false, files: named }, (progress, status) => {
+      const result = await runOperation("import_footage", { same_camera: false, ...target, files: named }, (progress, status) => {
         const { id } = status;
         this.waits = waitingText(status);
         if (!this.operation && this.stop.signal.aborted) void api("cancel_operation", { id });

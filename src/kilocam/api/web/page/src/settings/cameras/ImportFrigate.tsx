@@ -4,6 +4,7 @@ import { ApiError, api } from "../../api";
 import { announce, openDialog } from "../../ui/Dialog";
 import { Field, Form, Pending, Trouble } from "../../ui/Form";
 import { FrigateImportOut, FrigateRow } from "../../operations";
+import { SameCamerasCheck } from "../SameCamera";
 import { useLoad } from "../../ui/useLoad";
 import { useSettled } from "../../ui/useSettled";
 import { useShared } from "../../session";
@@ -23,11 +24,11 @@ export const isFrigateFile = ({ name }: File): boolean => /\.ya?ml$/i.test(name)
 export const importFrigate = (file?: File): void =>
   openDialog(t("Come from Frigate"), <ImportFrigate key={file && [file.name, file.lastModified].join()} dropped={file} />);
 
-async function send(chosen: File, variables: string, dry_run: boolean): Promise<FrigateImportOut> {
+async function send(chosen: File, variables: string, same_camera: boolean, dry_run: boolean): Promise<FrigateImportOut> {
   if (chosen.size > MAX_BYTES) throw ApiError.at("file", t("This file is too large for Frigate's settings. Choose config.yml."));
   const bytes = new Uint8Array(await chosen.arrayBuffer());
   const file = btoa(Array.from(bytes, (each) => String.fromCharCode(each)).join(""));
-  return api("import_frigate", { file, variables, dry_run });
+  return api("import_frigate", { file, variables, same_camera, dry_run });
 }
 
 function ImportFrigate({ dropped }: { dropped?: File }) {
@@ -36,13 +37,18 @@ function ImportFrigate({ dropped }: { dropped?: File }) {
   const [typed, setTyped] = useState("");
   const variables = useSettled(typed);
   const [imported, setImported] = useState<FrigateImportOut>();
+  const [sameFor, setSameFor] = useState<File>(); // the choice does not hold for another file
+  const isSame = !!file && sameFor === file;
   // With its file, because an earlier answer stays while a new one loads.
-  const { data, trouble } = useLoad(async () => file && { file, plan: await send(file, variables, true) }, [file, variables]);
+  const { data, trouble } = useLoad(
+    async () => file && { file, plan: await send(file, variables, isSame, true) },
+    [file, variables, isSame],
+  );
   const plan = data?.file === file && !trouble ? data?.plan : undefined;
   const shown = imported ?? plan;
   const needsVariables = !!typed || !!plan?.rows.some(({ text }) => text.includes(": not set;"));
   const confirm = async () => {
-    const done = await send(file!, typed, false).finally(reloadCameras);
+    const done = await send(file!, typed, isSame, false).finally(reloadCameras);
     if (done.rows.some(({ result }) => result === "refused")) setImported(done);
     else announce(t("The cameras were imported"));
   };
@@ -67,6 +73,7 @@ function ImportFrigate({ dropped }: { dropped?: File }) {
       {imported && <p role="status">{t("The other cameras were imported.")}</p>}
       {plan && !imported && (
         <Form submit={t("Import")} onSubmit={confirm}>
+          <SameCamerasCheck ids={plan.removed_ids} initial={isSame} onValue={(same) => setSameFor(same ? file : undefined)} />
           <small>{t("Some cameras allow only one connection: stop Frigate for them.")}</small>
         </Form>
       )}
