@@ -226,6 +226,13 @@ class SiteCameras:
         taken = [id_ for id_, url in known.items() if url != _site_url(site, id_[len(site) + 1 :])]
         return SiteCameraNames(tenant, site, taken)
 
+    async def known_ids(self, tenant: str, site: str) -> set[str]:
+        """The ids at a site of its cameras that this server has or had."""
+        known = await self._removed_with_prefix(tenant, site)
+        known |= await self._cameras_with_prefix(tenant, site)
+        ids = {id_.removeprefix(f"{site}-"): url for id_, url in known.items()}
+        return {camera for camera, url in ids.items() if url == _site_url(site, camera)}
+
     async def _cameras_with_prefix(self, tenant: str, site: str) -> dict[str, str]:
         """Addresses of all cameras whose ids begin with the name of the site, by id."""
         rows = await fetch_tenant_rows(self._database, _SQL["cameras_named"], tenant, f"{site}-")

@@ -47,6 +47,12 @@ select split_part(url, '/', 3) as site, array_agg(id) as cameras from (
 where starts_with(url, $2) and id = split_part(url, '/', 3) || '-' || split_part(url, '/', 4)
 group by 1;
 
+-- name: used_camera_ids
+-- At most $2 ids of present and removed cameras, those with the latest change first.
+select split_part(aggregate, '/', 2) as id from fleet_event
+where tenant = $1 and starts_with(aggregate, 'camera/')
+group by aggregate order by max(fleet_event.id) desc limit $2;
+
 -- name: last_added_camera
 -- The id of the camera that was added last, whether it still exists or not.
 select split_part(aggregate, '/', 2) from fleet_event

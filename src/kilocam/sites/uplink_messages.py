@@ -14,6 +14,7 @@ from kilocam.events.public_event import ReadSiteEventIn, SiteEventIn, TaggedSite
 from kilocam.events.state_boxes.store import MAX_BOXES
 from kilocam.fleet.views.history import MAX_CHANGES, MOVING
 
+MAX_USED_IDS = 10_000
 Count = Annotated[int, Field(ge=0, le=2**53)]
 Why = Annotated[str, AfterValidator(lambda text: text[:500])]
 """Cut, not refused: a long address in the text must not stop the reports of a site."""
@@ -103,6 +104,28 @@ class SiteViews(SiteMessage):
     masks_us: Annotated[
         tuple[Micro, ...], Field(max_length=64, description="When each of its masks was saved.")
     ] = ()
+
+
+class SiteCameraIds(SiteMessage):
+    """The ids that the database of a site has given to cameras."""
+
+    machine: Annotated[UUID, Field(description="Random id of the machine.")]
+    database: Annotated[
+        str, Field(min_length=1, max_length=64, description="Random id of the database.")
+    ]
+    cameras: Annotated[
+        dict[Ids, Annotated[str, Field(max_length=64)]],
+        Field(
+            max_length=MAX_USED_IDS,
+            description="Also removed ones; for the settings file, with a hash of the address.",
+        ),
+    ]
+
+
+class ReservedCameraIds(ApiModel):
+    """The other ids that cameras of the site have had."""
+
+    reserved: Annotated[list[str], Field(description="The site gives them to no new camera.")]
 
 
 class SiteOrderOut(ApiModel):

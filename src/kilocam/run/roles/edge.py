@@ -24,6 +24,7 @@ from kilocam.run.supervisor.role_process import RoleProcess
 from kilocam.sites.central_client import CentralClient
 from kilocam.sites.erasure_deliveries import report_erasures
 from kilocam.sites.event_deliveries import make_deliveries
+from kilocam.sites.id_reports import CameraIdReporter
 from kilocam.sites.link_health import note_link
 from kilocam.sites.site_sync import LocalSiteStatus, SiteSync, StateReporter, load_machine_id
 from kilocam.sites.tunnel_dialler import TunnelDialler
@@ -48,7 +49,8 @@ async def main(child: RoleProcess) -> None:
         machine = await asyncio.to_thread(load_machine_id, folder / "machine")
         status = site_status(installation, database, archive, machine)
         views = ViewReporter(ViewStore(database), settings.tenant, central, machine)
-        first = [views.report]
+        ids = CameraIdReporter(installation.settings, database, central, machine)
+        first = [ids.report, views.report]
         sync = SiteSync(central, status, records, folder, machine, settings=settings, first=first)
         deliveries: Sequence[Delivery] = ()
         tasks: dict[str, Work] = {"reporting to the central server": sync.run}

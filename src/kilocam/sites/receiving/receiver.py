@@ -26,13 +26,16 @@ from kilocam.fleet import FleetConflict, InvalidFleetRequest, SiteCameraNames, S
 from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
+from kilocam.fleet.site_origins import SiteOrigin, SiteReplaced
 from kilocam.recording.log import tolerated_ahead_us
 from kilocam.sites.link_health import note_clock
 from kilocam.sites.receiving.sharing import SiteCameraStatuses, SiteSharing, SiteTurn
 from kilocam.sites.uplink_messages import (
     HourIn,
     ReadSiteEvents,
+    ReservedCameraIds,
     SiteAnswer,
+    SiteCameraIds,
     SiteCameraIn,
     SiteEvents,
     SiteHours,
@@ -126,8 +129,7 @@ class SiteReceiver:
             events=given.events,
             cameras=frozenset(local_ids.values()),
         )
-        if await self._directory.store(terms):
-            await self._directory_topic.announce(tenant)
+        await self._store_terms(terms)
         # Sites of all releases tell their time in this way.
         if newest_us := max(
             (e.last_packet_us for e in present if e.state == "recording"), default=0
@@ -155,6 +157,29 @@ class SiteReceiver:
                 for order in orders
             ]
         )
+
+    async def _store_terms(self, terms: LinkedSite) -> None:
+        if await self._directory.store(terms):
+            await self._directory_topic.announce(terms.tenant)
+
+    async def camera_ids(self, caller: Caller, given: SiteCameraIds) -> ReservedCameraIds:
+        """Refuse a site whose new cameras would continue earlier ones, and name all earlier ids."""
+        tenant, site, subject = caller.tenant, _site(caller), caller.principal.subject
+        await self._sharing.admit(replace(_turn(caller, given), machine=given.machine))
+        known = await self._sites.known_ids(tenant, site)
+        try:
+            await self._directory.documents.change_or(
+                tenant,
+                SiteOrigin(id=site),
+                lambda origin: origin.follow(given.database, given.cameras, known, subject),
+            )
+        except SiteReplaced:
+            # Its tunnel may be open already, if the site began without its database.
+            for terms in await self._directory.sites(tenant):
+                if terms.name == site and terms.allow != "none":
+                    await self._store_terms(replace(terms, allow="none"))
+            raise
+        return ReservedCameraIds(reserved=sorted(known - given.cameras.keys()))
 
     async def views(self, caller: Caller, given: SiteViews) -> Nothing:
         """Store the view history of a camera. Its report may come later."""

@@ -64,6 +64,19 @@ class SiteEndpoints(EndpointSet):
         return await self._receiver.report(caller, given, given.rotations)
 
     @endpoint(
+        name="tell_camera_ids",
+        summary="For sites: send the ids of all cameras, and get those of earlier ones.",
+        path="/v1/site/camera-ids",
+        method="POST",
+        needs=Role.SITE,
+    )
+    async def tell_camera_ids(
+        self, caller: Caller, given: messages.SiteCameraIds
+    ) -> messages.ReservedCameraIds:
+        """Refuses a new database whose cameras have the ids of earlier ones."""
+        return await self._receiver.camera_ids(caller, given)
+
+    @endpoint(
         name="tell_views",
         summary="For sites: send the times at which a camera was turned.",
         path="/v1/site/views",
