@@ -882,6 +882,18 @@ CREATE INDEX seen_mark_tenant_id_idx ON kilocam.seen_mark USING btree (tenant, i
 GRANT SELECT,INSERT,DELETE ON TABLE kilocam.seen_mark TO kilocam_app;
 SELECT kilocam.secure('kilocam.seen_mark');
 
+CREATE TABLE kilocam.sent_event (
+    tenant text NOT NULL,
+    id uuid NOT NULL,
+    stream text NOT NULL,
+    start timestamp with time zone NOT NULL,
+    camera text NOT NULL
+)
+PARTITION BY RANGE (start);
+ALTER TABLE ONLY kilocam.sent_event ADD CONSTRAINT sent_event_pkey PRIMARY KEY (tenant, id, stream, start);
+GRANT SELECT,INSERT ON TABLE kilocam.sent_event TO kilocam_app;
+SELECT kilocam.secure('kilocam.sent_event');
+
 CREATE TABLE kilocam.shard_name (
     name text NOT NULL
 );
@@ -987,7 +999,8 @@ CREATE TABLE kilocam.stream_place (
     reported timestamp with time zone,
     is_failing boolean DEFAULT false NOT NULL,
     last_error text DEFAULT ''::text NOT NULL,
-    failed timestamp with time zone
+    failed timestamp with time zone,
+    listed_since timestamp with time zone
 );
 ALTER TABLE ONLY kilocam.stream_place ADD CONSTRAINT stream_place_pkey PRIMARY KEY (tenant, stream);
 GRANT SELECT,INSERT,UPDATE ON TABLE kilocam.stream_place TO kilocam_app;

@@ -233,7 +233,9 @@ class ClientOperations:
         """Test the receivers and actions of a rule."""
 
     @operation("POST", "/v1/notification-previews")
-    def preview_notification_rule(self, *, rule: schemas.RuleConditions) -> schemas.RulePreviewOut:
+    def preview_notification_rule(
+        self, *, rule: schemas.RuleConditions, language: str = ...
+    ) -> schemas.RulePreviewOut:
         """Count a rule's messages for the last week."""
 
     @operation("GET", "/v1/zones")

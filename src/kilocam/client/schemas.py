@@ -55,6 +55,7 @@ class TokenOut(TypedDict):
     created: str
     expires: str | None
     revoked: str | None
+    paused: NotRequired[bool]
 
 
 class NewTokenOut(TokenOut):
@@ -194,10 +195,15 @@ class NotificationRuleList(TypedDict):
 
 
 DeliveryOut = TypedDict("DeliveryOut", {"reached": int, "problem": str})
-RulePreviewOut = TypedDict(
-    "RulePreviewOut",
-    {"silent_regions": NotRequired[list[str]], "messages": int, "since": str | None},
-)
+
+
+class RulePreviewOut(TypedDict):
+    silent_regions: NotRequired[list[str]]
+    messages: int
+    since: str | None
+    warning: NotRequired[str]
+
+
 ZoneOut = TypedDict(
     "ZoneOut", {"camera": str, "name": str, "title": str, "rules": list[str], "other_rules": int}
 )
@@ -807,9 +813,12 @@ class CameraStreamsOut(TypedDict):
 
 
 TurnedAwayOut = TypedDict("TurnedAwayOut", {"start": str, "end": str | None})
-TurnedAwayList = TypedDict(
-    "TurnedAwayList", {"items": list[TurnedAwayOut], "next_cursor": NotRequired[None]}
-)
+
+
+class TurnedAwayList(TypedDict):
+    items: list[TurnedAwayOut]
+    next_cursor: NotRequired[None]
+    view_since: NotRequired[str | None]
 
 
 class KeptClipOut(TypedDict):

@@ -10,8 +10,8 @@ export type HttpsOut = { url: string; fingerprint: string; authority_fingerprint
 export type LinkOut = { link: string; expires: string; };
 export type SiteOut = { name: string; allow: string; events: string; connected: boolean; cameras: Array<string>; };
 export type SiteList = { items: Array<SiteOut>; };
-export type NewTokenOut = { id: string; tenant: string; role: string; name: string; created: string; expires: string | null; revoked: string | null; token: string; };
-export type TokenOut = { id: string; tenant: string; role: string; name: string; created: string; expires: string | null; revoked: string | null; };
+export type NewTokenOut = { id: string; tenant: string; role: string; name: string; created: string; expires: string | null; revoked: string | null; paused?: boolean; token: string; };
+export type TokenOut = { id: string; tenant: string; role: string; name: string; created: string; expires: string | null; revoked: string | null; paused?: boolean; };
 export type TokenList = { items: Array<TokenOut>; next_cursor: string | null; };
 export type UserList = { items: Array<UserOut>; next_cursor?: null; };
 export type InvitationOut = { id: string; name: string; kind: string; role: "admin" | "operator" | "viewer" | null; grants: Array<Grant>; enabled: boolean; confirmed: boolean; uses_codes: boolean; passkeys: Array<PasskeyOut>; invited_until: string | null; link: string; };
@@ -34,7 +34,7 @@ export type NotificationRuleOut = { id: string; cameras?: Array<string>; groups?
 export type NotificationRuleList = { mode: "home" | "away"; items: Array<NotificationRuleOut>; next_cursor?: null; };
 export type DeliveryOut = { reached: number; problem: string; };
 export type RuleConditions = { cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; sounds?: Array<string>; state_box?: string; states?: Array<string>; faces?: Array<string>; names?: Array<string>; hours?: ActiveHours; schedule?: WeeklySchedule | null; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; important?: boolean; absence?: Absence | null; problems?: Array<string>; name: string; trigger?: "event" | "search" | "health"; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; };
-export type RulePreviewOut = { silent_regions?: Array<string>; messages: number; since: string | null; };
+export type RulePreviewOut = { silent_regions?: Array<string>; messages: number; since: string | null; warning?: string; };
 export type ZoneOut = { camera: string; name: string; title: string; rules: Array<string>; other_rules: number; };
 export type ZoneList = { silent_regions?: Array<string>; items: Array<ZoneOut>; next_cursor?: null; };
 export type PresenceMode = { mode: "home" | "away"; };
@@ -106,7 +106,7 @@ export type LayoutList = { items: Array<LayoutOut>; next_cursor?: null; };
 export type CameraStreamOut = { name: "main" | "sub"; state: string; reason: string; recorded: boolean; analysed: boolean; codec: string; width: number; height: number; has_audio: boolean; fps: number; bitrate_bps: number; bytes_per_day: number; };
 export type CameraStreamsOut = { items: Array<CameraStreamOut>; fit: "same" | "squeezed" | "cropped" | "letterboxed" | null; area: Array<number> | null; restream_urls?: Array<string>; };
 export type TurnedAwayOut = { start: string; end: string | null; };
-export type TurnedAwayList = { items: Array<TurnedAwayOut>; next_cursor?: null; };
+export type TurnedAwayList = { items: Array<TurnedAwayOut>; next_cursor?: null; view_since?: string | null; };
 export type KeptClipOut = { start: string; end: string; id: string; camera: string; camera_name: string; recorded: number; masked: boolean; left_out: string; file_name: string; size: number; sha256: string; };
 export type CaseEventOut = { id: string; camera: string; title: string; at: string; };
 export type CaseNoteOut = { text: string; author: string; at: string; };
@@ -323,7 +323,7 @@ export type Operations = {
   put_notification_rule: [{ id: string; cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; sounds?: Array<string>; state_box?: string; states?: Array<string>; faces?: Array<string>; names?: Array<string>; hours?: ActiveHours; schedule?: WeeklySchedule | null; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; important?: boolean; absence?: Absence | null; problems?: Array<string>; name: string; trigger?: "event" | "search" | "health"; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; webhook?: string | null; turn?: PresetTurn | null; user?: string; paused_until?: string | null; services?: Array<string> | null; language?: string; other_language?: string; }, NotificationRuleOut];
   remove_notification_rule: [{ id: string; }, null];
   send_test_notification: [{ id: string; }, DeliveryOut];
-  preview_notification_rule: [{ rule: RuleConditions; }, RulePreviewOut];
+  preview_notification_rule: [{ rule: RuleConditions; language?: string; }, RulePreviewOut];
   list_zones: [{ }, ZoneList];
   set_mode: [{ mode: "home" | "away"; }, PresenceMode];
   list_searches: [{ }, SavedList];
