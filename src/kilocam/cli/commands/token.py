@@ -17,7 +17,7 @@ def token() -> None:
 @click.option("--role", type=click.Choice(ROLES), required=True, help="Permissions of the token.")
 @click.option("--name", default="", help="Name of the program, or of the site.")
 @click.option("--expires-in", help="Lifetime, such as 30d; default: it never expires.")
-@click.option("--same-site", is_flag=True, help="Continue a removed site that has this name.")
+@click.option("--same-site", is_flag=True, help="Continue a removed or reinstalled site.")
 @tenant_option
 @client_options
 def create(

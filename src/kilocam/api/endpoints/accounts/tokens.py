@@ -13,6 +13,7 @@ from kilocam.fleet.access import Caller
 from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.fleet.accounts.token_revocations import RevocationUnstored, TokenRevoker
 from kilocam.fleet.site_cameras import site_of_address
+from kilocam.fleet.site_origins import allow_same_site
 from kilocam.fleet.types import read_all_pages
 
 
@@ -30,8 +31,8 @@ class CreateToken(ApiModel):
     same_site: Annotated[
         bool,
         Field(
-            description="Needed for the name of a site whose cameras and tokens are all gone: its "
-            "cameras then get their old footage, masks and viewers."
+            description="Needed for a site that has lost its database, or whose cameras and tokens "
+            "are all gone: its cameras then get their old footage, masks and viewers."
         ),
     ] = False
 
@@ -96,6 +97,9 @@ class TokenEndpoints(EndpointSet):
         created = await self._tokens.create(
             caller.tenant, Role(given.role), actor=caller.actor, name=given.name, expires_us=expires
         )
+        if given.role == "site" and given.same_site:
+            documents = self._fleet.documents
+            await allow_same_site(documents, caller.tenant, given.name, created.token.id)
         return NewTokenOut(**token_out(created.token).model_dump(), token=created.secret)
 
     async def _refuse_removed_site(self, tenant: str, site: str) -> None:
