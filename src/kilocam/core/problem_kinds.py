@@ -85,7 +85,7 @@ PROBLEM_KINDS: dict[str, tuple[str, ...]] = {
         translatable("Kilocam has started it again. The log on the server tells why.")),
     "output_failing": (translatable("An output fails"),
         translatable("Check its receiver. Events wait until it works."), "settings/outputs"),
-    "alerts_paused": (translatable("The alerts of a user are paused"),
+    "alerts_paused": (translatable("The alerts or API tokens of a user are paused"),
         translatable("Ask the user to sign in again, or remove the user."), "settings/people"),
     "alert_masked": (translatable("A mask keeps an alert from firing"),
         translatable("Masks hide a camera's own detections. Let the alert wait for people, "
