@@ -190,6 +190,17 @@ async def test_write_that_is_under_way_is_erased_too(api, add):
         assert await reader.fetchval("select count(*) from window_pictures") == 0
 
 
+async def test_analysis_that_ends_after_the_erasure_stores_no_place_of_motion(api):
+    await write(api, 1)
+    ok(await erase(api))
+    for window in range(4):  # one is analysed again, and the others for the first time
+        await write(api, window)
+    async with api.stores.database.for_tenant("default") as reader:
+        rows = await reader.fetch("select changed from window_state order by start")
+    seen, whole = [0, 0, 0.5, 0.5], [0, 0, 1, 1]
+    assert [each["changed"] for each in rows] == [seen, whole, whole, seen]
+
+
 async def test_planted_word_is_in_no_message(api, tmp_path):
     said = EventChange(
         tenant="default",
