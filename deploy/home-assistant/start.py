@@ -109,9 +109,8 @@ def prepare_data() -> None:
 def renew_backup() -> int:
     """The old copy stays until the new one is verified; returns the exit status."""
     status = subprocess.run(kilocam("backup", BACKUP, "--keep", "1"), check=False).returncode
-    if (
-        status == 0 and (BACKUP / "backup.json").exists()
-    ):  # a restored backup that is not in a series
+    is_outside_series = (BACKUP / "backup.json").exists()  # as a restored one may be
+    if status == 0 and is_outside_series:
         for path in BACKUP.iterdir():
             if not path.name.startswith(("kilocam-", "erasures-")):
                 shutil.rmtree(path) if path.is_dir() else path.unlink()

@@ -8,17 +8,21 @@ import os
 import re
 import runpy
 import shlex
+import shutil
 import subprocess
 import sys
+from contextlib import contextmanager
 from functools import partial
 
 import pytest
 import yaml
 from testlib.containers import instructions
 from testlib.fake_supervisor import TOKEN, fake_supervisor
+from testlib.postgres import open_directory
 from testlib.recorder_harness import wait_until
 from testlib.requirements import CHECKOUT
 
+from kilocam.client import Client
 from kilocam.core.settings import load_settings
 
 FOLDER = CHECKOUT / "deploy/home-assistant"
@@ -180,6 +184,36 @@ def test_copy_for_backups_is_renewed_at_the_start_and_at_the_end(tmp_path, crash
     assert calls.read_text().split() == ["restore", "up", "backup", "backup"]
     assert add_on.returncode == 7 * crashes
     assert "backup_post" not in CONFIG
+
+
+@contextmanager
+def running_add_on(private):
+    """With the real Kilocam, until the Supervisor stops it."""
+    address = private / "data/run/address"
+    argv = sys.executable, "-c", _START, FOLDER / "start.py", private
+    options = "up", "--http=127.0.0.1:0", "--roles=control,api"
+    with subprocess.Popen([*argv, *options]) as add_on:
+        try:
+            wait_until(address.exists, 240, "the start")
+            token = (private / "data/admin-token").read_text().strip()
+            with Client(address.read_text().strip(), token) as client:
+                yield client
+        finally:
+            add_on.terminate()
+    assert add_on.returncode == 0
+
+
+@pytest.mark.full
+@pytest.mark.timeout(900)
+def test_backup_of_the_stopped_add_on_has_its_last_change():
+    with open_directory() as private:
+        (private / "options.json").write_text(json.dumps(CONFIG["options"] | {"mqtt": False}))
+        with running_add_on(private) as client:
+            wait_until(lambda: [*private.glob("backup/kilocam-*")], 240, "the first copy")
+            client.invite_user(name="Vera", role="viewer")
+        shutil.rmtree(private / "data")  # the Supervisor leaves it out
+        with running_add_on(private) as client:
+            assert [each["name"] for each in client.list_users()["items"]] == ["Vera"]
 
 
 @pytest.mark.needs("git")
