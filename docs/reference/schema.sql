@@ -1093,6 +1093,8 @@ PARTITION BY RANGE (start);
 ALTER TABLE ONLY kilocam.window_state ADD CONSTRAINT window_state_pkey PRIMARY KEY (tenant, camera, start, version);
 CREATE TRIGGER add_stages AFTER INSERT ON kilocam.window_state REFERENCING NEW TABLE AS added FOR EACH STATEMENT EXECUTE FUNCTION kilocam.add_stages();
 CREATE TRIGGER add_stages_again AFTER UPDATE ON kilocam.window_state REFERENCING NEW TABLE AS added FOR EACH STATEMENT EXECUTE FUNCTION kilocam.add_stages();
+CREATE TRIGGER not_erased BEFORE INSERT ON kilocam.window_state FOR EACH ROW WHEN (((CURRENT_USER <> 'kilocam_migrate'::name) AND (new.changed IS NOT NULL) AND ((EXTRACT(epoch FROM new.start) >= (NULLIF(current_setting('kilocam.erased_end'::text, true), ''::text))::numeric) IS NOT TRUE))) EXECUTE FUNCTION kilocam.clear_erased_motion();
+CREATE TRIGGER note_erased_end BEFORE INSERT ON kilocam.window_state FOR EACH STATEMENT WHEN ((CURRENT_USER <> 'kilocam_migrate'::name)) EXECUTE FUNCTION kilocam.note_erased_end();
 CREATE TRIGGER take_stages AFTER UPDATE ON kilocam.window_state REFERENCING OLD TABLE AS removed FOR EACH STATEMENT EXECUTE FUNCTION kilocam.take_stages();
 GRANT SELECT,INSERT,DELETE,UPDATE ON TABLE kilocam.window_state TO kilocam_app;
 SELECT kilocam.secure('kilocam.window_state');
@@ -1173,6 +1175,19 @@ $_$;
 CREATE FUNCTION kilocam.changes_ahead() RETURNS bigint
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     AS $$select 0::bigint$$;
+
+CREATE FUNCTION kilocam.clear_erased_motion() RETURNS trigger
+    LANGUAGE plpgsql
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS $$
+begin
+  perform kilocam.hold_erasures(new.tenant, array[new.camera], new.start,
+    new.ends - interval '1 microsecond');
+  if found then
+    new.changed := '[0, 0, 1, 1]';
+  end if;
+  return new;
+end $$;
 
 CREATE FUNCTION kilocam.clear_erased_pattern() RETURNS trigger
     LANGUAGE plpgsql

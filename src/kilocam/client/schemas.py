@@ -646,7 +646,9 @@ class FrigateRow(TypedDict):
     details: NotRequired[list[str]]
 
 
-FrigateImportOut = TypedDict("FrigateImportOut", {"rows": list[FrigateRow], "left_out": list[str]})
+FrigateImportOut = TypedDict(
+    "FrigateImportOut", {"rows": list[FrigateRow], "left_out": list[str], "removed_ids": list[str]}
+)
 ControlsOut = TypedDict(
     "ControlsOut", {"pan_tilt": bool, "zoom": bool, "home": bool, "presets": bool, "talk": bool}
 )
