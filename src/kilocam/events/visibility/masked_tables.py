@@ -10,6 +10,8 @@ from collections.abc import Collection, Hashable, Iterable, Mapping
 from functools import lru_cache
 from itertools import product
 
+from blake3 import blake3
+
 from kilocam.core import format_time
 from kilocam.core.database import Transaction
 from kilocam.core.database.named_queries import insert_fragments, load_queries
@@ -36,6 +38,7 @@ _PARAMETERS = {
     "blurred_plates": "text[]",
     "turned_cameras": "text[]",
     "turned_times": "text[]",  # for each of `turned_cameras`
+    "hashes": "bigint[]",  # `hash_masks` of each camera with a drawn mask
 }
 _MAX_STATEMENTS = 1024
 
@@ -97,6 +100,27 @@ def _add_views(sql: str, argument_count: int) -> str | None:
     code = re.sub("--.*", "", sql)
     if _WRITES.search(code) or not (tables := sorted(set(_TABLE.findall(code)))):
         return None
+    views = ", ".join(f"{name} as not materialized ({_SQL[name]})" for name in tables)
+    used, views = _expand(views, argument_count)
+    return f"with {used}, {views} select * from (\n{sql}\n) shown"  # noqa: S608 - our own SQL
+
+
+def bind_masks(
+    sql: str, args: tuple[object, ...], masks: Mapping[str, Redactions]
+) -> tuple[str, tuple[object, ...]]:
+    """A statement of `masked_tables.sql` that is no view, and its arguments for some masks."""
+    used, statement = _expand(sql, len(args))
+    return f"with {used}\n{statement}", (*args, *_arguments(masks))
+
+
+def hash_masks(camera: str, hidden: Redactions) -> int:
+    """Changes with all that decides whether a box lies behind the drawn masks of a camera."""
+    text = repr((camera, GRID, _polygons(drawn_masks(hidden)), _earlier_masks(hidden)))
+    return int.from_bytes(blake3(text.encode()).digest(8), signed=True)
+
+
+def _expand(sql: str, argument_count: int) -> tuple[str, str]:
+    """A common table expression that declares `_PARAMETERS`, and the SQL that uses them."""
     values = {
         name: f"${number}::{kind}"
         for number, (name, kind) in enumerate(_PARAMETERS.items(), argument_count + 1)
@@ -104,8 +128,7 @@ def _add_views(sql: str, argument_count: int) -> str | None:
     # The server must learn the type of each parameter, also of one that no view uses.
     used = f"view_parameters as (select {', '.join(values.values())})"
     values["unseen_classes"] = f"'{_array(UNSEEN_CLASSES)}'::text[]"
-    views = ", ".join(f"{name} as not materialized ({_SQL[name]})" for name in tables)
-    views = insert_fragments(views, {**event_fragments(), **_SQL})
+    sql = insert_fragments(sql, {**event_fragments(), **_SQL})
     values["grid_is_covered"] = " and ".join(
         f"point(x{across}, y{down}) <@ any(polygons)"
         for across, down in product(range(len(GRID)), repeat=2)
@@ -115,8 +138,7 @@ def _add_views(sql: str, argument_count: int) -> str | None:
         for start, size in (("x", "width"), ("y", "height"))
         for number, share in enumerate(GRID)
     )
-    views = re.sub(r"@(\w+)", lambda e: f"({values[e[1]]})", views.replace("@grid_lines", lines))
-    return f"with {used}, {views} select * from (\n{sql}\n) shown"  # noqa: S608 - our own SQL
+    return used, re.sub(r"@(\w+)", lambda e: f"({values[e[1]]})", sql.replace("@grid_lines", lines))
 
 
 def _arguments(masks: Mapping[str, Redactions]) -> tuple[object, ...]:
@@ -125,12 +147,7 @@ def _arguments(masks: Mapping[str, Redactions]) -> tuple[object, ...]:
         camera: tuple(each for each in drawn_masks(own) if not isinstance(each, str))
         for camera, own in masks.items()
     }
-    earlier = {
-        camera: [format_time(each.history.changed_us + SWITCH_US), _polygons(masks_at(own, 0))]
-        for camera, own in polygons.items()
-        for each in own
-        if isinstance(each, RotatedMask)
-    }
+    earlier = {camera: found for camera, own in masks.items() if (found := _earlier_masks(own))}
     blurred = [camera for camera, own in masks.items() if blurs_plates(own)]
     turned = {camera: times for camera, own in masks.items() if (times := turned_away_times(own))}
     hiding = {*blurred, *turned, *(camera for camera, own in polygons.items() if own)}
@@ -144,7 +161,17 @@ def _arguments(masks: Mapping[str, Redactions]) -> tuple[object, ...]:
             f"{{{','.join(f'[{format_time(start)},{format_time(end)})' for start, end in times)}}}"
             for times in turned.values()
         ],
+        [hash_masks(camera, masks[camera]) for camera, own in polygons.items() if own],
     )
+
+
+def _earlier_masks(hidden: Redactions) -> list[str]:
+    """For a rotated camera: a time, and the polygons before it."""
+    own = tuple(each for each in drawn_masks(hidden) if not isinstance(each, str))
+    changes_us = [each.history.changed_us for each in own if isinstance(each, RotatedMask)]
+    if not changes_us:
+        return []
+    return [format_time(changes_us[-1] + SWITCH_US), _polygons(masks_at(own, 0))]
 
 
 def _polygons(hidden: Redactions) -> str:

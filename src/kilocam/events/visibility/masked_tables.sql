@@ -83,8 +83,9 @@ where not @grid_is_covered and (turned is null or not best <@ turned)
 
 -- name: is_shown
 -- The event `stored` is not hidden. A text or a state is hidden as soon as a mask touches it. A camera's own
--- detection has no place, so any mask may hide its object.
+-- detection has no place, so any mask may hide its object. `hidden_by` is a shortcut: see `hidden_marks.py`.
 case
+  when hidden_by = any(@hashes) then false
   when not @masks ? camera or not {{is_seen}} then true
   when substr(id::text, 15, 9) = '8b1c-a5e8' and @masks ->> camera <> '{}' then false
   when class = 'text' or state_box <> '' then not ({{is_masked}} or class = 'text' and {{has_blurred_digits}})
@@ -109,7 +110,7 @@ concat_ws(' ', {{shown_colours}}, {{shown_tags}}, sound, state_box, state, class
 -- Plates and faces stay, so that their indexes work: `mask_event` removes them. For it,
 -- `read_boxes` gets the whole picture if the best picture is hidden.
 select tenant, id, start, ends, camera, class, still, score, changed, text, zones, plate, plate_key, arrived,
-  former_classes, sound, state_box, state, person_event, face, person_id, found_by, moves,
+  former_classes, sound, state_box, state, person_event, face, person_id, found_by, moves, hidden_by,
   case when {{is_moved}} then (select box {{best_open_sight}}) else box end as box,
   case when {{is_moved}} then (select best {{best_open_sight}}) else best end as best,
   case when {{is_moved}} then ltrim(read_boxes || ' 0,0,1000,1000') else read_boxes end as read_boxes,
@@ -182,3 +183,20 @@ where case when not @masks ? camera or event !~ '^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[
     select from kilocam.event stored
     where tenant = notified.tenant and id = notified.event::uuid and not {{is_shown}})
 end
+
+-- name: batch_start
+-- The earliest start among the $5 newest events of a camera in a time.
+select min(start) from (
+  select start from kilocam.event where tenant = $1 and camera = $2 and start >= $3 and start < $4
+  order by start desc limit $5) newest
+
+-- name: mark_hidden
+-- Gives the mark $5 to a camera's objects of a time that have no position outside the masks. It
+-- skips those that are being written.
+update kilocam.event set hidden_by = $5
+where tenant = $1 and start >= $3 and start < $4 and id = any(array(
+  select id from kilocam.event stored
+  where tenant = $1 and camera = $2 and start >= $3 and start < $4
+    and case when hidden_by = $5::bigint or class = 'text' or state_box <> '' or not {{is_moved}} then false
+      else not exists (select {{open_sights}}) end
+  for update skip locked))

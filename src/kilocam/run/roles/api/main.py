@@ -18,7 +18,7 @@ from kilocam.api.proxies import ProxyMiddleware
 from kilocam.api.routes.tunnel_socket import serve_tunnel_socket
 from kilocam.cameras.exchange.device_report_exchange import receive_device_reports
 from kilocam.cameras.exchange.effort_exchange import receive_effort_reports
-from kilocam.core import CameraKey, ConfigError, now_us, skip_partial_outage
+from kilocam.core import CameraKey, ConfigError, SystemClock, now_us, skip_partial_outage
 from kilocam.core.background import align_pause, in_background, wait_for_event
 from kilocam.core.bus import Bus
 from kilocam.core.database import PoolLimits, TenantDatabase
@@ -26,6 +26,7 @@ from kilocam.core.languages import use_language
 from kilocam.core.tasks import Work, supervise, supervise_all
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.events import warm_up_search
+from kilocam.events.visibility.hidden_marks import HiddenEventMarker
 from kilocam.events.visibility.mask_access import IncompleteMasks
 from kilocam.fleet import Fleet
 from kilocam.fleet.accounts.token_revocations import TokenRevoker
@@ -179,6 +180,9 @@ def _tasks_of_first_process(
     settings, edge = installation.settings, installation.settings.edge
     tasks: dict[str, Work] = {
         "checking alerts": application.alerts.run,
+        "marking hidden events": HiddenEventMarker(
+            stores.database, partial(_load_masks, stores.fleet), SystemClock()
+        ).run,
         "describing incidents": partial(
             describe_in_idle_time, installation, stores, application.describer
         ),
