@@ -153,6 +153,7 @@ async def test_sql_and_memory_hide_the_same(api):
         (corner, beside),
         (corner, beside, away),
         (RotatedMask.create(corner, history),),
+        (((0.3, 0.2), (0.8, 0.2), (0.8, 0.7), (0.3, 0.7)),),
     ):
         with reading_through(MaskedTables("default", masks={"gate": hidden})):
             by_sql = (await events.events("default", EventFilter())).items

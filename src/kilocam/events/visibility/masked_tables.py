@@ -35,12 +35,16 @@ _PARAMETERS = {
     "masks": "jsonb",  # by camera, for those that can have hidden events: the polygons
     "earlier_masks": "jsonb",  # by rotated camera: a time, and the polygons before it
     "cameras": "text[]",  # those with any mask or blur
+    "bounds": "text::box[]",  # for each of `cameras`: a rectangle around its masks
     "blurred_plates": "text[]",
     "turned_cameras": "text[]",
     "turned_times": "text[]",  # for each of `turned_cameras`
     "hashes": "bigint[]",  # `hash_masks` of each camera with a drawn mask
 }
 _MAX_STATEMENTS = 1024
+_MARGIN = 0.001
+"""More than the tolerance of the server's geometry."""
+_FAR = 1000.0
 
 
 class MaskedTables:
@@ -155,6 +159,7 @@ def _arguments(masks: Mapping[str, Redactions]) -> tuple[object, ...]:
         {camera: _polygons(polygons[camera]) for camera in hiding},
         earlier,
         list(masks),
+        f"{{{';'.join(map(_bounds, polygons.values()))}}}",
         blurred,
         list(turned),
         [
@@ -163,6 +168,22 @@ def _arguments(masks: Mapping[str, Redactions]) -> tuple[object, ...]:
         ],
         [hash_masks(camera, masks[camera]) for camera, own in polygons.items() if own],
     )
+
+
+def _bounds(polygons: Redactions) -> str:
+    """Two corners around the masks of all times, or far from the picture if there are none.
+
+    They reach beyond each edge that a mask touches, because a box outside counts as on that edge.
+    """
+    points = [
+        e for each in (*polygons, *masks_at(polygons, 0)) for e in each if not isinstance(e, str)
+    ]
+    if not points:
+        return f"{_FAR},{_FAR},{_FAR},{_FAR}"
+    xs, ys = zip(*points, strict=True)
+    left, top = (e - _MARGIN if e > _MARGIN else -_FAR for e in (min(xs), min(ys)))
+    right, bottom = (e + _MARGIN if e < 1 - _MARGIN else _FAR for e in (max(xs), max(ys)))
+    return f"{left},{top},{right},{bottom}"
 
 
 def _earlier_masks(hidden: Redactions) -> list[str]:

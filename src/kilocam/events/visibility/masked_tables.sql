@@ -18,15 +18,21 @@
 -- These, and the masks.
 select {{numbers}}, {{polygons}} as polygons offset 0
 
+-- name: is_near
+-- A row's `box` reaches into the rectangle around its camera's masks. It takes a fraction of the time of
+-- the exact tests, and spares most open objects these.
+box(point((box -> 0)::float8, (box -> 1)::float8), point((box -> 0)::float8 + (box -> 2)::float8,
+  (box -> 1)::float8 + (box -> 3)::float8)) && (select @bounds)[array_position(@cameras, camera)]
+
 -- name: is_covered
 -- The `box` of the moment `best` is wholly behind masks, as `is_covered` of `masked_events.py` says.
 (coalesce(best <@ {{turned_times}}, false)
-  or (select @grid_is_covered from (select @grid_lines, polygons from ({{place}}) place offset 0) grid))
+  or {{is_near}} and (select @grid_is_covered from (select @grid_lines, polygons from ({{place}}) place offset 0) grid))
 
 -- name: touches
 -- A mask touches a row's `box`.
-exists (select from ({{place}}) place
-  where polygon(box(point(x, y), point(x + width, y + height))) && any(polygons))
+({{is_near}} and exists (select from ({{place}}) place
+  where polygon(box(point(x, y), point(x + width, y + height))) && any(polygons)))
 
 -- name: is_masked
 -- A mask touches an event's best picture, or a place where it was read.
