@@ -78,7 +78,7 @@ class PlanResult:
 
     @property
     def blind_text(self) -> str:
-        """The sentence that replaces a denial if too little was seen for one; else empty."""
+        """The sentence that leads if too little was seen for a denial; else empty."""
         if self.is_mostly_erased:
             return translate("Footage of that time was erased, so I can't tell.")
         if self.is_unrecorded:

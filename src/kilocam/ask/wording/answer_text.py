@@ -153,10 +153,11 @@ def _answer_none(found: PlanResult) -> str:
         return _with_missing(found, found.blind_text, rest)
     plan = replace(found.plan, looks=(), body_styles=())  # nothing was there to recognise
     limits = describe_word_limits(plan, has_matches=False)
-    if found.blind_text:
-        return join_parts(found.blind_text, found.missing_text, *limits)
     scope = describe_scope(found if found.cameras else replace(found, when=""))
     thing = describe_subject(found.plan, 1)
+    if found.is_mostly_unanalysed:
+        asked = translate("Searched for: {thing}{where}{when}.", thing=thing, **scope)
+        return join_parts(found.blind_text, found.missing_text, asked, *limits)
     none = _NO_NEIGHBOUR if found.plan.neighbour else _NONE_FOUND[detection_verb(found)]
     text, doubts = translate(none, thing=thing, **scope), []
     if not found.has_all:
@@ -169,7 +170,7 @@ def _answer_none(found: PlanResult) -> str:
         start = format_clock(found.checked_us[0])
         doubts.append(translate("I checked back to {time}, so this is not proven.", time=start))
     marked = (mark_doubt(Doubt.COVERAGE, each) for each in doubts)
-    return join_parts(text, found.missing_text, *marked, *limits)
+    return join_parts(found.blind_text, text, found.missing_text, *marked, *limits)
 
 
 def _is_doubted(found: PlanResult, events: Sequence[Event]) -> bool:
@@ -255,7 +256,7 @@ def _describe_each_class(found: PlanResult) -> str:
         labels = stored_labels([kind])
         many = sum(each.label in labels for each in found.events)
         things = name_class(kind, many)
-        if many or not (found.is_minimum or found.blind_text):
+        if many or not (found.is_minimum or found.is_mostly_unanalysed):
             parts.append(f"{many} {things}" if many else translate("no {things}", things=things))
     counts = add_limits(join_words(parts), found.plan)
     if found.is_minimum:

@@ -35,13 +35,13 @@ def describe_named(found: PlanResult) -> tuple[str, Sequence[Event]]:
     """Return the answer about a name, and its events: faces, and vehicles with a listed plate."""
     plan, who = found.plan, describe_subject(found.plan, 2)
     if not found.events:
-        if found.blind_text:
+        if found.is_mostly_unanalysed:
             return join_parts(found.blind_text, found.missing_text), ()
         text = translate("{who} was not recognised{where}{when}.", who=who, **describe_scope(found))
         if plan.present:  # somebody who stays indoors passes no camera
             return join_parts(translate("I can't tell."), text, found.missing_text), ()
         text = mark_verdict("no", text) if found.has_all else text
-        return join_parts(text, found.missing_text), ()
+        return join_parts(found.blind_text, text, found.missing_text), ()
     last = max(found.events, key=lambda each: each.end_us)
     if plan.intent in (Intent.COLOUR, Intent.WHICH_CAMERA) and not plan.present:
         return format_answer(found)
