@@ -26,7 +26,7 @@ from tests.acceptance.page.screen import (
 from tests.acceptance.page.shared_system import RunningSystem
 
 from kilocam.analysis import Contribution, TimedBox, WindowResult, event_id
-from kilocam.core import CameraKey, Window, format_time
+from kilocam.core import CameraKey, Window, format_time, now_us
 from kilocam.core.bus import StreamPosition
 from kilocam.core.database import TenantDatabase
 from kilocam.events import WindowWriter
@@ -136,18 +136,19 @@ def test_drawn_mask_hides_a_part_from_viewers(view: Page, system: RunningSystem)
 def test_first_mask_is_not_drawn_on_footage_of_an_earlier_view(
     page: Page, system: RunningSystem
 ) -> None:
-    at_us = system.hour.truth.spec.start_us + 600 * S
-    turns = {"items": [], "view_since": format_time(at_us - 60 * S)}
+    turns = {"items": [], "view_since": format_time(now_us() - 3600 * S)}
     page.route("**/turned-away", lambda route: route.fulfill(json=turns))
-    open_camera(page, system, "hour", at_us)
-    hint = page.get_by_text("so draw on its live picture")
-    with page.expect_response("**/turned-away"):
-        add_rule(page, "mask")
-    with page.expect_response("**/turned-away"):
-        expect(hint).to_have_count(0)
-    turns["view_since"] = format_time(at_us + 1800 * S)
-    expect(hint).to_be_visible()
-    expect(page).not_to_have_url(re.compile("at="))
+    open_picture(page, system)
+    page.keyboard.press("Space")
+    shows_footage = re.compile("at=")
+    expect(page).to_have_url(shows_footage)
+    add_rule(page, "mask")
+    for _ in range(2):
+        page.wait_for_event("response", lambda each: each.url.endswith("/turned-away"))
+    expect(page).to_have_url(shows_footage)
+    turns["view_since"] = format_time(now_us())
+    expect(page.get_by_text("so draw on its live picture")).to_be_visible()
+    expect(page).not_to_have_url(shows_footage)
 
 
 def test_blur_hides_people_and_vehicles_by_default(view: Page, system: RunningSystem) -> None:
