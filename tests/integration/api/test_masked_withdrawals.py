@@ -1,8 +1,9 @@
-"""An output withdraws exactly those events of a masked camera that it has sent."""
+"""An output withdraws only the events of a masked camera that it has sent; a site sends all."""
 
 import asyncio
 
 import pytest
+from testlib.clock import FakeClock
 from tests.fakes.erasing import erase
 from tests.fakes.whole_api import ok
 from tests.integration.api.test_masked_events import BEHIND, OPEN, draw, settle, walk
@@ -10,7 +11,9 @@ from tests.integration.api.test_masked_events import BEHIND, OPEN, draw, settle,
 from kilocam.alerts.outputs import OutputCursorStore
 from kilocam.alerts.outputs.interfaces import BEGINNING
 from kilocam.alerts.outputs.sources import EventChangeSource
+from kilocam.core import MINUTE_US
 from kilocam.events import ChangeCursor
+from kilocam.sites.event_deliveries import FinishedEventSource
 
 pytestmark = pytest.mark.asyncio
 
@@ -78,3 +81,13 @@ async def test_output_of_an_earlier_release_withdraws_its_unlisted_events(api):
     event = await walk(api, 0, BEHIND)
     after = await correct(api, [event], dismissed=True)
     assert await withdrawn(api, "hook", after) == {event: "person"}
+
+
+async def test_site_sends_the_picture_of_a_hidden_event_to_its_central_server(api):
+    await draw(api)
+    event, clock = await walk(api, 0, BEHIND), FakeClock()
+    await wait_for_changes(api, [event])
+    source = FinishedEventSource(api.stores.events, "default", clock)
+    await source.read(BEGINNING, 9)
+    clock.advance(MINUTE_US)
+    assert [each.id for each in (await source.read(BEGINNING, 9)).items] == [event]
