@@ -416,7 +416,8 @@ CREATE TABLE kilocam.event (
     person_id text DEFAULT ''::text NOT NULL,
     read_boxes text DEFAULT ''::text NOT NULL,
     found_by text DEFAULT ''::text NOT NULL,
-    moves jsonb
+    moves jsonb,
+    hidden_by bigint
 )
 PARTITION BY RANGE (start);
 ALTER TABLE ONLY kilocam.event ADD CONSTRAINT event_pkey PRIMARY KEY (tenant, id, start);
@@ -448,6 +449,7 @@ GRANT UPDATE(tags) ON TABLE kilocam.event TO kilocam_app;
 GRANT UPDATE(face) ON TABLE kilocam.event TO kilocam_app;
 GRANT UPDATE(person_id) ON TABLE kilocam.event TO kilocam_app;
 GRANT UPDATE(read_boxes) ON TABLE kilocam.event TO kilocam_app;
+GRANT UPDATE(hidden_by) ON TABLE kilocam.event TO kilocam_app;
 SELECT kilocam.secure('kilocam.event');
 
 CREATE TABLE kilocam.event_count (
