@@ -8,8 +8,7 @@ from kilocam.alerts.match import Watch
 from kilocam.alerts.types import Alert
 from kilocam.core.database import Transaction
 from kilocam.events.plates.disclosure import is_masked
-from kilocam.events.visibility.audience import load_masks
-from kilocam.events.visibility.masked_events import mask_event
+from kilocam.events.visibility.audience import load_masks, show_events
 
 
 async def drop_hidden_alerts(
@@ -25,7 +24,7 @@ async def drop_hidden_alerts(
     shown = []
     for alert in alerts:
         hidden, watch = masks.get(alert.event.camera, ()), watches[alert.search]
-        event = mask_event(alert.event, hidden)
+        event = next(iter(await show_events(transaction, tenant, [alert.event], masks)), None)
         if event is None or (is_masked(event, hidden) and not fits_colour(watch, event)):
             continue
         if not (hidden and watch.condition.words) or has_words(event, watch.condition):

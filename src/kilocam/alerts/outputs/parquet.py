@@ -1,4 +1,4 @@
-"""Parquet output: `PATH/tenant=T/date=YYYY-MM-DD/STREAM-CURSOR.parquet`.
+"""Parquet output: `PATH/tenant=T/date=YYYY-MM-DD/STREAM-POSITION.parquet`.
 
 The date is the UTC day on which an event starts. A file is named by the cursor before its batch. It
 is written under a temporary name, synced and renamed, so visible files are complete. A batch that
@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any, Self
 
 import pyarrow as pa
+from blake3 import blake3
 from pyarrow import parquet
 
 from kilocam.alerts.outputs.errors import OutputUnavailable
@@ -105,7 +106,7 @@ class ParquetOutput:
             folder = self._root / f"date={day}"
             folder.mkdir(parents=True, exist_ok=True)
             table = pa.Table.from_pylist([_row(item) for item in of_day], schema=COLUMNS)
-            _write_whole(table, folder / f"{self._name}-{after or 'first'}.parquet")
+            _write_whole(table, folder / f"{self._name}-{_name_position(after)}.parquet")
 
 
 def _write_whole(table: pa.Table, file: Path) -> None:
@@ -118,6 +119,13 @@ def _write_whole(table: pa.Table, file: Path) -> None:
         os.fsync(out.fileno())
     temporary.replace(file)
     sync_directory(file.parent)
+
+
+def _name_position(cursor: str) -> str:
+    """A cursor may have the id of a hidden event, so a name gets only a hash of that part."""
+    if not cursor:
+        return "first"
+    return f"{cursor.partition('-')[0]}-{blake3(cursor.encode()).hexdigest(16)}"
 
 
 def _row(item: OutgoingEvent) -> dict[str, Any]:

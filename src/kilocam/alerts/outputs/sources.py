@@ -28,7 +28,6 @@ from kilocam.events.plates.disclosure import (
 from kilocam.events.public_event import event_out
 from kilocam.events.types import is_unknown_thing
 from kilocam.events.visibility.audience import for_output, load_masks, show_to_audience
-from kilocam.events.visibility.masked_events import mask_event
 from kilocam.fleet.names.known_names import NO_PEOPLE, KnownPeople
 
 _PAGE = 500
@@ -222,11 +221,12 @@ async def mask_message(events: EventQueries, message: OutgoingEvent) -> Outgoing
     if not hidden or message.body.get("withdrawn"):
         return message
     try:
-        event = mask_event(await events.event(message.tenant, message.id), hidden)
+        stored = await events.event(message.tenant, message.id)
     except EventsNotFound:
         return None
-    if event is None:
+    if not (visible := await show_to_audience(events.database, message.tenant, [stored])):
         return None
+    [event] = visible
     plate = event.plate if message.body.get("plate") else ""
     shown = event_out(replace(event, plate=plate, face="", person_id="")).model_dump(by_alias=True)
     if plate:

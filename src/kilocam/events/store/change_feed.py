@@ -7,7 +7,7 @@ Events always come from the database in order, so a listener can continue after 
 
 import asyncio
 import logging
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections.abc import AsyncGenerator, Callable
 from contextlib import aclosing, suppress
 from dataclasses import dataclass, field
@@ -95,6 +95,8 @@ class ChangeFeed:
     async def next(self, tenant: str, after: ChangeCursor, wait_s: float) -> tuple[Event, ...]:
         """Return the changes after a cursor, or nothing if none arrive within `wait_s`.
 
+        They end with the last change of a transaction.
+
         Raises:
             EventsError: the database is unavailable, or the tenant does not exist.
         """
@@ -120,11 +122,28 @@ class ChangeFeed:
     ) -> tuple[Event, ...]:
         if channel.since is None or after < channel.since:
             with reading_through(None):  # the listener's cursor must pass what it may not see
-                return await self.queries.changes(tenant, after, limit=BATCH)
+                return (await self._read_transactions(tenant, after))[0]
         at = bisect_right(channel.changes, after, key=lambda event: event.changed)
-        batch = channel.changes[at : at + BATCH]
+        end = at + BATCH
+        if end < len(channel.changes):
+            end = bisect_right(
+                channel.changes, _transaction(channel.changes[end - 1]), key=_transaction
+            )
+        batch = channel.changes[at:end]
         newest = {event.id: event for event in batch}  # as the database has only the last version
         return tuple(event for event in batch if newest[event.id] is event)
+
+    async def _read_transactions(
+        self, tenant: str, after: ChangeCursor
+    ) -> tuple[tuple[Event, ...], bool]:
+        """The next changes up to the end of a transaction, and whether there are further ones."""
+        found = page = await self.queries.changes(tenant, after, limit=BATCH)
+        while len(page) == BATCH:
+            if whole_count := bisect_left(found, _transaction(found[-1]), key=_transaction):
+                return found[:whole_count], True
+            page = await self.queries.changes(tenant, found[-1].changed, limit=BATCH)
+            found += page
+        return found, False
 
     def _listen(self, tenant: str) -> _Channel:
         channel = self._channels.setdefault(tenant, _Channel())
@@ -171,13 +190,12 @@ class ChangeFeed:
         if channel.since is None:
             channel.since = await self.queries.latest_cursor(tenant)
             channel.wake_listeners()  # a listener may have missed changes before this cursor
-        while True:
+        has_more = True
+        while has_more:
             last = channel.changes[-1].changed if channel.changes else channel.since
-            more = await self.queries.changes(tenant, last, limit=BATCH)
-            if more:
-                channel.add(more)
-            if len(more) < BATCH:
-                return
+            found, has_more = await self._read_transactions(tenant, last)
+            if found:
+                channel.add(found)
 
     async def _wait_for_notifications(self, tenant: str, notified: asyncio.Event) -> None:
         if self._notifications is None:
@@ -197,3 +215,7 @@ class ChangeFeed:
 def _retry_delay(tenant: str, operation: str) -> RetryDelay:
     name = f"tenant {tenant}: {operation}"
     return RetryDelay(_log, name, first_s=_FIRST_RETRY_S, longest_s=_LONGEST_RETRY_S, tenant=tenant)
+
+
+def _transaction(event: Event) -> int:
+    return event.changed.transaction

@@ -6,13 +6,16 @@ by a shared feed, go through `show_events`.
 """
 
 from collections.abc import Hashable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import replace
+from uuid import UUID
 
+from kilocam.core import HOUR_US
 from kilocam.core.database import TenantDatabase, Transaction
 from kilocam.core.database.transaction import current_views, reading_through, views_key
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.events.moves import whole_event
+from kilocam.events.partitions import earliest_row_us
 from kilocam.events.search.ranking import fetch_events
 from kilocam.events.transactions import event_transaction
 from kilocam.events.types import Event
@@ -75,20 +78,24 @@ async def show_events(
     """The events without what these masks hide, in their order.
 
     If the best picture of an object is hidden, its best open one takes its place. An object without
-    any is left out. Without a `source` to read them from, no object has other pictures.
+    any is left out, and no parcel names it. Without a `source` to read them from, no object has
+    other pictures.
     """
-    covered = [e for e in events if has_hidden_picture(e, masks.get(e.camera, ()))]
-    found: dict[str, Event | None] = dict.fromkeys(each.id for each in covered)
-    if covered and source:
+    covered = [whole_event(e) for e in events if has_hidden_picture(e, masks.get(e.camera, ()))]
+    starts = {each.id: (each.start_us, each.start_us) for each in covered}
+    found: dict[str, Event] = {}
+    if source and (asked := _list_couriers(events, masks) | starts):
         with reading_through(MaskedTables(tenant, masks=masks)):
-            found |= {each.id: each for each in await _read_again(source, tenant, covered)}
+            found = {each.id: each for each in await _read_again(source, tenant, asked)}
     shown = []
     for event in events:
-        if (stored := found.get(event.id, event)) is not None:
-            moved = replace(
-                event, box=stored.box, best_us=stored.best_us, read_boxes=stored.read_boxes
-            )
-            shown.append(mask_event(moved, masks.get(event.camera, ())))
+        hidden, stored = masks.get(event.camera, ()), found.get(event.id)
+        if stored is None and event.id in starts:
+            continue
+        seen = stored or event
+        courier = event.person_event if event.person_event in found or not hidden else ""
+        place = replace(event, box=seen.box, best_us=seen.best_us, read_boxes=seen.read_boxes)
+        shown.append(mask_event(replace(place, person_event=courier), hidden))
     return [each for each in shown if each is not None]
 
 
@@ -100,10 +107,21 @@ async def show_to_audience(
     return await show_events(source, tenant, events, masks) if masks else events
 
 
+def _list_couriers(
+    events: Sequence[Event], masks: Mapping[str, Redactions]
+) -> dict[str, tuple[int, int]]:
+    """The people whom the parcels of masked cameras name, each with the range of its start."""
+    couriers = {}
+    for parcel in (each for each in events if each.person_event and masks.get(each.camera)):
+        with suppress(ValueError):  # a site may send any text
+            id_ = str(UUID(parcel.person_event))
+            couriers[id_] = earliest_row_us([id_]) or 0, parcel.end_us + HOUR_US
+    return couriers
+
+
 async def _read_again(
-    source: TenantDatabase | Transaction, tenant: str, events: Sequence[Event]
+    source: TenantDatabase | Transaction, tenant: str, starts: Mapping[str, tuple[int, int]]
 ) -> Sequence[Event]:
-    starts = {each.id: (each.start_us, each.start_us) for each in map(whole_event, events)}
     if isinstance(source, Transaction):
         return await fetch_events(source, tenant, starts)
     async with event_transaction(source, tenant) as transaction:

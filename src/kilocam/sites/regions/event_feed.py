@@ -90,7 +90,12 @@ class RegionalFeed:
         events = await self._feed.next(caller.tenant, ChangeCursor.parse(poll.after), poll.wait_s)
         matching = [each for each in events if matches_filter(poll.wanted, each)]
         shown = await self._cameras.redact_events(caller, matching)
-        return _Batch(shown, str(events[-1].changed) if events else poll.after)
+        if not events:
+            return _Batch(shown, poll.after)
+        last = events[-1].changed
+        if not shown or shown[-1].changed != last:  # its id would tell when that event began
+            last = ChangeCursor.before(last.transaction + 1)
+        return _Batch(shown, str(last))
 
     async def read_region(self, caller: Caller, site: LinkedSite, poll: _Poll) -> _Batch | None:
         """The next changes of a region; None if it is silent."""
