@@ -136,7 +136,7 @@ def _row(item: OutgoingEvent) -> dict[str, Any]:
         "changed": item.changed,
         "withdrawn": item.withdrawn,
         "camera": item.camera,
-        "class": item.body.get("class", item.label),
+        "class": item.label,
         "start_time": item.start_us,
         "end_time": item.end_us,
         "best_time": item.best_us,
