@@ -152,7 +152,8 @@ values ('default', $1::text::uuid, $2, $3, 'gate', 'car', true, 1, '[0,0,1,1]', 
 """
 
 
-async def test_stored_events_get_their_moves(postgres):
+async def test_stored_events_get_their_moves(postgres, monkeypatch):
+    monkeypatch.setattr("kilocam.events.partitions.PARTITIONED_TABLES", ("event", "contribution"))
     earlier = FLEET_MIGRATIONS, MigrationsBeforeMoves("events", "insight")
     installation = Installation(postgres, earlier)
     await installation.migrate()

@@ -17,7 +17,15 @@ from kilocam.sites.receiving.receiver import _site_event
 pytestmark = pytest.mark.asyncio
 
 RENAMED = {"class": "label", "start": "start_us", "ends": "end_us", "best": "best_us"}
-ONLY_IN_TABLE = {"tenant", "words", "document", "plate_key", "arrived", "former_classes"}
+ONLY_IN_TABLE = {
+    "tenant",
+    "words",
+    "document",
+    "plate_key",
+    "arrived",
+    "former_classes",
+    "hidden_by",
+}
 NOT_STORED = {"known_plates", "plate_match", "name", "whole"}
 COLUMNS = """select attname from pg_attribute
 where attrelid = $1::text::regclass and attnum > 0 and not attisdropped"""

@@ -69,7 +69,7 @@ DOCUMENTS = {
         notification cursor, output, retention rule, storage report, footage age, stay period,
         object store report, erasure delivery, face settings, known person, central link,
         state boxes of a site, announced output, installation-claim, ended session, folder report,
-        refresh token, removed user, view history""",
+        refresh token, removed user, view history, database id, site origin""",
 }
 
 
