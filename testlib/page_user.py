@@ -32,8 +32,6 @@ LEAN_ARGUMENTS = [
 """For tests: a page that lives for seconds gains nothing from optimised code and more processes."""
 _KILOCAM = [sys.executable, "-m", "kilocam"]
 BOOT_S = 180.0
-ACTION_MS = 60_000
-"""The longest wait for an element before a click or an entry."""
 REFUSED = "rtsp://127.0.0.1:9/nobody"
 """Nobody listens at the discard port."""
 
@@ -105,7 +103,7 @@ class Person:
     """A browser of its own. `faults` gets script errors and the findings of axe."""
 
     def __init__(self, context, size, faults):
-        context.set_default_timeout(ACTION_MS)
+        context.set_default_timeout(60_000)
         self.page, self._size, self._faults = context.new_page(), size, faults
         self.page.on("pageerror", lambda error: faults.append(str(error)))
 

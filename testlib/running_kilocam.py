@@ -235,9 +235,9 @@ class RunningKilocam(ProcessTree):
             body: bytes = answer.read()
             return body
 
-    def get_json(self, path: str, *, seconds: float = _CALL_S) -> Any:
+    def get_json(self, path: str) -> Any:
         """The same, parsed."""
-        return json.loads(self.get(path, seconds=seconds))
+        return json.loads(self.get(path))
 
     def post_json(self, path: str, body: dict[str, Any], *, seconds: float = 90) -> Any:
         """The answer to a POST, as the administrator."""

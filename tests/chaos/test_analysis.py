@@ -24,8 +24,7 @@ CAMERAS = 14
 """One of them shows a street. Partitions are leased at random, and each machine needs a camera."""
 OUTAGE_S = 32
 """Windows are read as a backlog only if the oldest has waited for 30 s."""
-pytestmark = pytest.mark.timeout(1800)
-"""A slow machine has a longer backlog. `check_consistency` notices a standstill sooner."""
+pytestmark = pytest.mark.timeout(900)
 
 
 def wait_analysing(machine: AnalystMachine) -> None:

@@ -27,8 +27,7 @@ def region(older, tmp_path_factory):
     python = released_python(RELEASE, tmp_path_factory.mktemp("release"))
     with running_region(**{f"{older}_python": python}) as running:
         for name in ("centre", "north"):
-            # The first request builds the document, which takes seconds of CPU time.
-            paths = getattr(running, name).get_json("/v1/openapi.json", seconds=120)["paths"]
+            paths = getattr(running, name).get_json("/v1/openapi.json")["paths"]
             assert (_LATER_PATH in paths) == (name != older)
         running.wait_followed()
         yield running

@@ -8,23 +8,16 @@ from typing import Any
 
 import pytest
 from playwright.sync_api import Browser, Page
-from testlib.page_user import ACTION_MS, LEAN_ARGUMENTS, launch_chromium
+from testlib.page_user import LEAN_ARGUMENTS, launch_chromium
 from tests.acceptance.page.screen import DESKTOP, PHONE, NewPage
 from tests.acceptance.page.shared_system import RunningSystem, running_system
 
-_TIMEOUT_S = 900
-"""The first test of a worker also waits for the start of Kilocam and Chromium."""
 _shared = ExitStack()
 
 
 @cache
 def _start_once(start: Any, *arguments: str) -> Any:
     return _shared.enter_context(start(*arguments))
-
-
-def pytest_itemcollected(item: pytest.Item) -> None:
-    if item.get_closest_marker("timeout") is None:
-        item.add_marker(pytest.mark.timeout(_TIMEOUT_S))
 
 
 @pytest.hookimpl(wrapper=True)
@@ -56,7 +49,7 @@ def new_page(chromium: Browser, system: RunningSystem) -> Iterator[NewPage]:
 
         def new_page(*, signed_in: bool = True, **options: Any) -> Page:
             context = chromium.new_context(timezone_id="Asia/Kathmandu", **DESKTOP | options)
-            stack.enter_context(context).set_default_timeout(ACTION_MS)
+            stack.enter_context(context)
             if signed_in:
                 given = {"token": system.token}
                 assert context.request.post(f"{system.url}/v1/session", data=given).ok
