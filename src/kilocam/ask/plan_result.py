@@ -77,6 +77,11 @@ class PlanResult:
         return is_mostly_unseen(self.coverage) and lacks_analysis(self.coverage)
 
     @property
+    def may_deny(self) -> bool:
+        """Whether an answer may call absent what the matches lack."""
+        return not (self.is_minimum or self.is_mostly_unanalysed)
+
+    @property
     def blind_text(self) -> str:
         """The sentence that leads if too little was seen for a denial; else empty."""
         if self.is_mostly_erased:

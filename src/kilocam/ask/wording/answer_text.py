@@ -106,7 +106,7 @@ def format_answer(found: PlanResult) -> tuple[str, list[Event]]:
             text = _at_least(text, is_exact=not found.is_minimum)
         elif count:
             more.append(translate("{count} still there.", count=count))
-        elif not (found.is_minimum or found.is_mostly_unanalysed):
+        elif found.may_deny:
             more.append(translate("None was seen in the last half minute."))
     if found.plan.is_uncertain and found.plan.intent is Intent.WHICH_CAMERA:
         text = translate("Perhaps {cameras}", cameras=text)
@@ -231,11 +231,10 @@ def _answer_any(found: PlanResult) -> tuple[str, list[Event]]:
     has_several = len(plan.class_names) > 1 or bool(plan.together)
     text = _describe_each_class(found) if has_several else _describe_presence(found)
     is_gone = plan.present and not count_present(found)
-    may_deny = not (found.is_minimum or found.is_mostly_unanalysed)
     if plan.together:
         text = translate("Perhaps. {answer} I can't tell whether they were together.", answer=text)
     # A sign that does not change is not read again.
-    elif is_gone and plan.class_names != ("text",) and may_deny:
+    elif is_gone and plan.class_names != ("text",) and found.may_deny:
         text = translate("None now. Earlier: {answer}", answer=text)
         text = text if _ends_unseen(found) else mark_verdict("no", text)
         text = translate("Perhaps {answer!l}", answer=text) if plan.is_uncertain else text
@@ -256,7 +255,7 @@ def _describe_each_class(found: PlanResult) -> str:
         labels = stored_labels([kind])
         many = sum(each.label in labels for each in found.events)
         things = name_class(kind, many)
-        if many or not (found.is_minimum or found.is_mostly_unanalysed):
+        if many or found.may_deny:
             parts.append(f"{many} {things}" if many else translate("no {things}", things=things))
     counts = add_limits(join_words(parts), found.plan)
     if found.is_minimum:
