@@ -12,7 +12,7 @@ from uuid import UUID
 
 from kilocam.core import HOUR_US
 from kilocam.core.database import TenantDatabase, Transaction
-from kilocam.core.database.transaction import current_views, reading_through, views_key
+from kilocam.core.database.transaction import current_views, reading_through
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.events.moves import whole_event
 from kilocam.events.partitions import earliest_row_us
@@ -63,10 +63,7 @@ async def load_masks(source: TenantDatabase | Transaction) -> Mapping[str, Redac
 
 async def masks_key(database: TenantDatabase) -> Hashable:
     """`views_key` for a cache whose reader has no open transaction."""
-    if not isinstance(views := current_views(), MaskedTables):
-        return ()
-    async with event_transaction(database, views.tenant) as transaction:
-        return await views_key(transaction)
+    return tuple((await load_masks(database)).items())
 
 
 async def show_events(
@@ -87,15 +84,20 @@ async def show_events(
     if source and (asked := _list_couriers(events, masks) | starts):
         with reading_through(MaskedTables(tenant, masks=masks)):
             found = {each.id: each for each in await _read_again(source, tenant, asked)}
-    shown = []
+    shown: list[Event | None] = []
     for event in events:
-        hidden, stored = masks.get(event.camera, ()), found.get(event.id)
-        if stored is None and event.id in starts:
-            continue
-        seen = stored or event
-        courier = event.person_event if event.person_event in found or not hidden else ""
-        place = replace(event, box=seen.box, best_us=seen.best_us, read_boxes=seen.read_boxes)
-        shown.append(mask_event(replace(place, person_event=courier), hidden))
+        if not (hidden := masks.get(event.camera)):
+            shown.append(event)
+        elif event.id in found or event.id not in starts:
+            seen = found.get(event.id, event)
+            moved = replace(
+                event,
+                box=seen.box,
+                best_us=seen.best_us,
+                read_boxes=seen.read_boxes,
+                person_event=event.person_event if event.person_event in found else "",
+            )
+            shown.append(mask_event(moved, hidden))
     return [each for each in shown if each is not None]
 
 
