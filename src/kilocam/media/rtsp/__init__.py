@@ -1,10 +1,10 @@
 """RTSP, SDP, RTP and RTCP for client and server, without input or output.
 
 Owns: messages, authentication, the handshake, interleaved framing, session descriptions, packets
-and the list of camera quirks.
-Never does: sockets, clocks, random numbers; they come as arguments.
+and the list of camera quirks. Never does: sockets, clocks, random numbers; they come as arguments.
 Start reading at: `handshake.py`, then `server.py`, then `access_unit_reader.py`.
-`docs/design/rtsp.md` describes the states and the camera quirks.
+`docs/design/rtsp.md` describes the states and the camera quirks. A comment such as "quirk 25" names
+a numbered row of that page.
 """
 
 from kilocam.media.rtsp.access_unit_reader import (

@@ -46,13 +46,14 @@ from kilocam.media.rtsp.sdp import TrackLike
 _FRAME_HEADER = 4
 _RTP_HEADER = struct.Struct(">xBHII")
 _PLAIN_RTP = 0x80
-"""First byte of a packet without padding, extension or further sources."""
+"""First byte of an RTP packet without padding, header extension or CSRC list."""
 _PAYLOAD_AT = _FRAME_HEADER + _RTP_HEADER.size
 _FRAGMENT_HEADS = {size: struct.Struct(f">6sH{size - 8}s") for size in (18, 19)}
-"""All headers of a fragment of H.264 or H.265, before and after its sequence number."""
+"""Unpackers for the headers of a framed H.264 (18 bytes) or H.265 (19 bytes) fragment. Each gives
+the bytes before the RTP sequence number, the number, and the bytes after it."""
 _MASK = 0xFFFFFFFF
 _JUMP_S = 10
-"""A larger step in media time between two packets is a discontinuity."""
+"""A step of more seconds than this between two packets' timestamps is a discontinuity."""
 _UNKNOWN_LOSS = 1 << 16
 """Number of lost packets to report when the real number is unknown."""
 _AUDIO_KINDS = {
@@ -72,7 +73,7 @@ SDP_PARAMETER_SETS: dict[str, Callable[[str], tuple[bytes, ...]]] = {
     "h265": h265_parameter_sets,
     "mp4v-es": mpeg4_parameter_sets,
 }
-"""By codec: reads the parameter sets in a track's `fmtp`."""
+"""For each codec, the function that reads the parameter sets from a track's `fmtp`."""
 _VIDEO_DEPACKETIZERS: dict[str, Callable[[int, str], Depacketizer]] = {
     "h264": H264Depacketizer,
     "jpeg": JpegDepacketizer,
@@ -87,7 +88,8 @@ class SenderClock:
     ntp_us: int
     """Microseconds since 1970, by the camera's clock."""
     ts: int
-    """Extended in the same way as the timestamps of the track's access units."""
+    """The report's RTP timestamp, extended beyond 32 bits like those of the track's access
+    units."""
     clock_rate: int
 
     def ts_of(self, ntp_us: int) -> int:
@@ -153,7 +155,8 @@ class _TrackState:
         self.skipping = skipping
         """Whether units are dropped until the next key frame."""
         self.room = 0
-        """After a packet from the middle of a NAL unit: how many like it may follow."""
+        """How many more middle fragments of the current NAL unit may be added in one batch; else
+        0."""
 
     def accepts(self, packet: RtpPacket) -> bool:
         """Whether a packet on the track's channel belongs to the track."""
@@ -173,9 +176,11 @@ class _TrackState:
         )
 
     def take_like_fragments(self, payload: bytes, start: int, stop: int) -> int:
-        """Take the packets after `payload[start:stop]` that differ from it only in number and data.
+        """Add in one batch the fragments that follow the packet `payload[start:stop]`.
 
-        Most of a key frame consists of these. Returns the position after them.
+        They must have the same size and headers, and consecutive sequence numbers. Most of a key
+        frame consists of such packets, so this saves parsing each one. Returns the position after
+        the last one.
         """
         assert isinstance(self.depacketizer, NalDepacketizer)
         size, data_at = stop - start, _PAYLOAD_AT + self.depacketizer.header_bytes + 1
@@ -255,7 +260,7 @@ class AccessUnitReader:
         self.ignored = 0
         """Number of packets on other channels or with other payload types."""
         self.withheld = 0
-        """Number of access units dropped because of `decodable_only`."""
+        """Number of undecodable access units that were dropped because of `decodable_only`."""
 
     @property
     def reference(self) -> int:
@@ -338,7 +343,7 @@ class AccessUnitReader:
         return out
 
     def _find_frame(self, payload: bytes, pos: int) -> int:
-        """Position of the session's next frame at or after `pos`."""
+        """Skip malformed bytes: return the position of the next interleaved frame from `pos` on."""
         self.malformed += 1
         while (pos := payload.find(b"$", pos)) >= 0:
             known = payload[pos + 1 : pos + 2]
@@ -411,7 +416,10 @@ class AccessUnitReader:
 
 
 def sound_reader(video: TrackLike, sound: TrackLike) -> AccessUnitReader:
-    """A reader that does not reassemble pictures, as only their timestamps are needed."""
+    """Create a reader for audio.
+
+    It does not reassemble pictures, but only yields their timestamps.
+    """
     raw = RawDepacketizer(video.index, key=True)
     return AccessUnitReader(
         (video, sound), depacketize=lambda track: raw if track is video else depacketizer_for(track)

@@ -98,7 +98,7 @@ class Authenticator:
         self._count = 0
 
     def challenged(self, values: Iterable[str]) -> bool:
-        """Store the challenges of a 401 response; return whether another attempt can succeed."""
+        """Store the strongest challenge of a 401 response; return whether a retry can succeed."""
         strongest = strongest_challenge(parse_challenges(values), basic=self._basic)
         if strongest is None:
             return False

@@ -17,15 +17,17 @@ from kilocam.media.rtsp.sdp import TrackLike
 SYNC_PERIOD_US = 300_000_000
 SYNC_WINDOW_US = 15_000_000
 _AFTER_PICTURE_S = 0.5
-"""Later sound tells nothing of its relation to a picture: the video is slow, or has stopped."""
+"""Audio that comes more seconds than this after the newest picture is not measured: the video is
+slow or has stopped, so the two were not captured together."""
 _MAX_DIFFERENCE_S = 0.5
 COMMON_ORIGIN = "x-kilocam-common-origin=1"
-"""A format parameter of sound from a file: its timestamps and the video's are 0 at one moment."""
+"""The SDP format parameter that marks audio from a video file. Its timestamps and the video's count
+from the same moment, so nothing has to be measured."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AvSync:
-    """At one moment the audio timestamp was `sound_ts` and the video timestamp `video_ts`."""
+    """Relates the audio clock to the video clock: `sound_ts` and `video_ts` are the same moment."""
 
     sound_ts: int
     video_ts: int
@@ -47,7 +49,7 @@ class AvSync:
 def measure_av_sync(
     video: TrackLike, sound: TrackLike, payloads: Iterable[tuple[bytes, int]]
 ) -> AvSync | None:
-    """Measure the relation from payloads of a session; None if no audio follows a video packet.
+    """Measure how a session's audio timestamps relate to its video's; None without such audio.
 
     Args:
         video: the session's reference track.

@@ -81,7 +81,10 @@ class RtspClient:
         return message
 
     def take(self, message: Request | Response) -> MatchedResponse | Request | None:
-        """Match one message; None for provisional responses and those without a request."""
+        """Pair a response with its request; a request of the camera is returned as it is.
+
+        Returns None for a provisional (1xx) response, and for a response without a request.
+        """
         if isinstance(message, Request):
             self.quirks.add(Quirk.CALLS_CLIENT)
             return message

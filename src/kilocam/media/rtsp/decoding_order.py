@@ -14,7 +14,10 @@ _MAX_WAITING = 256
 
 
 def split_numbered(payload: bytes) -> Iterator[tuple[int | None, bytes]]:
-    """Each number in a packet, with its plain payload; later fragments have none (section 4.4)."""
+    """Split an RTP payload into pairs of decoding order number and payload without that number.
+
+    Only the first fragment of a NAL unit has a number; the others get None (RFC 7798 section 4.4).
+    """
     if len(payload) < 4:
         return
     kind, number, at = h265_nal_kind(payload), int.from_bytes(payload[2:4]), 4
@@ -37,11 +40,15 @@ class _WaitingNal:
     ts: int
     data: bytes
     is_marked: bool = False
-    """All packets of its access unit have been sent."""
+    """Whether the marker bit of this NAL unit's access unit has arrived."""
 
 
 class NumberedH265Depacketizer:
-    """A `Depacketizer` with the buffer of section 6; a NAL unit whose turn it is does not wait."""
+    """A `Depacketizer` that sorts H.265 NAL units by their decoding order numbers.
+
+    It uses the buffer of RFC 7798 section 6. The NAL unit with the next number is passed on at
+    once.
+    """
 
     def __init__(self, track: int, fmtp: str) -> None:
         self._plain = H265Depacketizer(track, fmtp)
@@ -49,13 +56,14 @@ class NumberedH265Depacketizer:
         self._waiting: list[_WaitingNal] = []
         self._fragments = bytearray()
         self._number = 0
-        """Of the newest NAL unit, without wrapping."""
+        """Decoding order number of the newest NAL unit, extended beyond 16 bits."""
         self._next: int | None = None
         self._lossy_until: int | None = None
-        """Senders may skip numbers, so only those up to here count as lost."""
+        """After packet loss, missing decoding order numbers up to this one count as lost. Later
+        ones do not, because senders may skip numbers."""
 
     def push(self, payload: bytes, ts: int, *, marker: bool, lost: int) -> list[AccessUnit]:
-        """See `Depacketizer`."""
+        """Add the next packet, and return the access units that it completes."""
         out: list[AccessUnit] = []
         if lost or len(self._fragments) > MAX_ACCESS_UNIT:
             self._fragments.clear()
@@ -76,18 +84,18 @@ class NumberedH265Depacketizer:
         return out
 
     def settle(self) -> list[AccessUnit]:
-        """See `Depacketizer`."""
+        """Return the access unit that a marker bit has ended, if there is one."""
         return self._plain.settle()
 
     def flush(self) -> list[AccessUnit]:
-        """See `Depacketizer`."""
+        """Pass on all waiting NAL units, and return the remaining access units."""
         out = [unit for _ in range(len(self._waiting)) for unit in self._release()]
         self._fragments.clear()
         self._next = self._lossy_until = None
         return out + self._plain.flush()
 
     def _join(self, plain: bytes) -> bytes:
-        """The NAL unit that a payload completes, if any."""
+        """Collect fragments: return the NAL unit that this payload completes, or empty bytes."""
         if len(plain) < 3 or h265_nal_kind(plain) != _FRAGMENT:
             return plain
         if plain[2] & 0x80:

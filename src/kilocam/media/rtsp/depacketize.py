@@ -12,7 +12,8 @@ from kilocam.media.bitstream import BitstreamError, join_avcc, opus_samples
 
 _PAYLOAD_TYPE = re.compile(r"^\d+\s+")
 _G723_FRAME_BYTES = (24, 20, 4, 1)
-"""By the lowest two bits of a frame: high rate, low rate, comfort noise, nothing to send."""
+"""Size in bytes of a G.723.1 frame, indexed by the lowest two bits of its first byte: high rate,
+low rate, comfort noise, nothing to send."""
 _G723_FRAME_TICKS = 240
 
 
@@ -42,7 +43,7 @@ class UnitKind(StrEnum):
     L16 = "l16"
     """Uncompressed 16-bit samples, big-endian."""
     PCM = "pcm"
-    """The same, but little-endian; no standard has it (quirk 25)."""
+    """Uncompressed 16-bit samples, little-endian. No standard has this format (quirk 25)."""
     OPUS = "opus"
     """One Opus packet."""
     RAW = "raw"
@@ -56,14 +57,15 @@ class AccessUnit:
     track: int
     kind: UnitKind
     ts: int
-    """Extended RTP timestamp of presentation."""
+    """When to present the unit: its RTP timestamp, extended beyond 32 bits."""
     units: tuple[bytes, ...]
     key: bool
     """Whether decoding can start here."""
     damaged: bool = False
     """Whether packets are missing in this unit or before it, or its end is unknown.
 
-    A key frame whose first byte is certain does not depend on missing packets before it."""
+    A key frame that is known to be complete is not damaged by packets lost before it.
+    """
     parameter_sets: tuple[bytes, ...] = ()
     """The current parameter sets. For video: SPS and PPS (and VPS), with each key frame and each
     change. For AAC: an AudioSpecificConfig with the track's first unit. With each key frame of
@@ -117,7 +119,7 @@ class RawDepacketizer:
         marker: bool,  # noqa: ARG002 - the protocol's signature
         lost: int,
     ) -> list[AccessUnit]:
-        """See `Depacketizer`."""
+        """Return the packet as one access unit; nothing if it is empty."""
         if not payload:
             return []
         is_invalid = self._kind is UnitKind.OPUS and not _is_opus(payload)
@@ -132,11 +134,11 @@ class RawDepacketizer:
         return [unit]
 
     def settle(self) -> list[AccessUnit]:
-        """See `Depacketizer`."""
+        """Return nothing, because `push` holds no unit back."""
         return []
 
     def flush(self) -> list[AccessUnit]:
-        """See `Depacketizer`."""
+        """Return nothing, because `push` holds no unit back."""
         return []
 
 
@@ -152,7 +154,7 @@ class G723Depacketizer(RawDepacketizer):
         super().__init__(track, key=True, kind=UnitKind.G723)
 
     def push(self, payload: bytes, ts: int, *, marker: bool, lost: int) -> list[AccessUnit]:
-        """See `Depacketizer`."""
+        """Split a packet into its frames; a frame that is cut off is marked as damaged."""
         units: list[AccessUnit] = []
         pos = 0
         while pos < len(payload):

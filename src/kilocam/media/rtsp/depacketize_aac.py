@@ -78,7 +78,7 @@ class AacDepacketizer:
         self._ts = 0
 
     def push(self, payload: bytes, ts: int, *, marker: bool, lost: int) -> list[AccessUnit]:
-        """See `Depacketizer`."""
+        """Add the next packet, and return the AAC frames that it completes."""
         out: list[AccessUnit] = []
         if self._fragment and (lost or ts != self._ts):
             out += self.flush()
@@ -99,11 +99,11 @@ class AacDepacketizer:
         return out
 
     def settle(self) -> list[AccessUnit]:
-        """See `Depacketizer`."""
+        """Return nothing, because `push` holds no complete frame back."""
         return []
 
     def flush(self) -> list[AccessUnit]:
-        """See `Depacketizer`."""
+        """Return the unfinished fragmented frame, if there is one, marked as damaged."""
         if not self._fragment:
             return []
         frame, self._fragment = self._fragment, b""
@@ -157,7 +157,10 @@ class AacDepacketizer:
         return [self._unit(frame, ts, damaged=len(frame) != size)]
 
     def _without_headers(self, payload: bytes, ts: int) -> list[AccessUnit]:
-        """Read payloads that do not follow RFC 3640 (quirk 33): ADTS frames, otherwise nothing."""
+        """Read a payload without the headers of RFC 3640 (quirk 33).
+
+        ADTS frames are split into access units. Any other payload becomes one damaged unit.
+        """
         try:
             frames = split_adts(payload)
         except BitstreamError:

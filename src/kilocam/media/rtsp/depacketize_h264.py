@@ -92,20 +92,23 @@ class H264Depacketizer(NalDepacketizer):
 
     @staticmethod
     def header_of(fragment: bytes) -> bytes:
-        """RFC 6184 section 5.8: nal_ref_idc from the FU indicator, the type from the FU header."""
+        """Rebuild a NAL unit's header from its first fragment (RFC 6184 section 5.8)."""
         return bytes((fragment[0] & 0xE0 | fragment[1] & 31,))
 
     @staticmethod
     def is_nal(nal: bytes) -> bool:
-        """Types from 24 on are RTP packet types (RFC 6184 table 1)."""
+        """Whether this is a NAL unit: types from 24 on are RTP packet types (RFC 6184 table 1)."""
         return 1 <= nal[0] & 31 <= 23
 
     @staticmethod
     def is_later_slice(nal: bytes) -> bool:
-        """A set first bit means first_mb_in_slice 0; a truncated slice counts as a later one."""
+        """Whether this is a slice, but not its picture's first. A truncated slice counts as later.
+
+        In a first slice the bit after the header is set, which encodes first_mb_in_slice = 0.
+        """
         return nal[0] & 31 in (H264NalKind.SLICE, H264NalKind.IDR) and nal[1:2] < b"\x80"
 
     @staticmethod
     def is_key(nals: Sequence[bytes]) -> bool:
-        """Recovery points count as key frames, because some cameras send no IDR pictures."""
+        """Whether decoding can start here. Recovery points count, as some cameras send no IDR."""
         return is_key(nals, recovery_points=True)

@@ -124,20 +124,26 @@ class H265Depacketizer(NalDepacketizer):
 
     @staticmethod
     def header_of(fragment: bytes) -> bytes:
-        """RFC 7798 section 4.4.3: the payload header with the type from the FU header."""
+        """Rebuild a NAL unit's header from its first fragment (RFC 7798 section 4.4.3)."""
         return bytes((fragment[0] & 0x81 | (fragment[2] & 63) << 1, fragment[1]))
 
     @staticmethod
     def is_nal(nal: bytes) -> bool:
-        """Types from 48 on are RTP packet types (RFC 7798 section 4.2)."""
+        """Whether this is a base-layer NAL unit.
+
+        Types from 48 on are RTP packet types (RFC 7798).
+        """
         return is_h265_base(nal) and h265_nal_kind(nal) < _AGGREGATE
 
     @staticmethod
     def is_later_slice(nal: bytes) -> bool:
-        """A slice truncated before first_slice_segment_in_pic_flag counts as a later one."""
+        """Whether this is a slice, but not its picture's first.
+
+        A truncated slice counts as later.
+        """
         return is_h265_picture(h265_nal_kind(nal)) and nal[2:3] < b"\x80"
 
     @staticmethod
     def is_key(nals: Sequence[bytes]) -> bool:
-        """Only IRAP pictures; gradual refresh after a recovery point is not recognised."""
+        """Whether decoding can start here: only at an IRAP picture, not at a recovery point."""
         return is_h265_key(nals)

@@ -25,12 +25,13 @@ from kilocam.media.bitstream.jpeg import (
 from kilocam.media.rtsp.depacketize import AccessUnit, UnitKind, format_parameters
 
 JPEG_HEADER = 8
-"""Bytes of the main header (section 3.1)."""
+"""Size in bytes of the JPEG header that begins each RTP payload (RFC 2435 section 3.1)."""
 MAX_JPEG_BYTES = 1 << 24
-"""The fragment offset has 24 bits."""
+"""Largest size of a picture, because the fragment offset in a packet has 24 bits."""
 RESTART_TYPES = range(64, 128)
 IN_BAND_Q, CHANGING_Q = 128, 255
-"""From this Q on, tables are in the packets. Those of the last value hold for one picture only."""
+"""Values of the header's Q field. From 128 on, the quantisation tables are sent in the packets.
+With 255 they apply to one picture only."""
 JPEG_EXTENSION = b"\xff\xd8"
 _LATER_EXTENSION, _REPLAY_EXTENSION = b"\xff\xff", b"\xab\xac"
 _REPLAY_BYTES = 16
@@ -78,13 +79,14 @@ class JpegDepacketizer:
         size = _DIMENSIONS.fullmatch(format_parameters(fmtp).get("x-dimensions", ""))
         self._dimensions = (int(size[1]) & 0xFFFF, int(size[2]) & 0xFFFF) if size else (0, 0)
         self._tables: dict[int, list[bytes]] = {}
-        """The last tables in the packets for each Q."""
+        """The quantisation tables last received for each value of the header's Q field."""
         self._extension = b""
-        """Segments from the header extension of the next packet."""
+        """JPEG segments from the RTP header extension of the next packet."""
         self._segments = b""
-        """Those from all packets of the current picture."""
+        """JPEG segments from the header extensions of all packets of the current picture."""
         self._header: list[bytes] | None = None
-        """Segments that the first packet's numbers stand for; None between pictures."""
+        """JPEG segments rebuilt from the header fields of the picture's first packet; None between
+        pictures."""
         self._parts: list[bytes] = []
         self._size = self._ts = 0
         self._damaged = False
@@ -97,7 +99,7 @@ class JpegDepacketizer:
             self._extension = extension[4:]
 
     def push(self, payload: bytes, ts: int, *, marker: bool, lost: int) -> list[AccessUnit]:
-        """See `Depacketizer`."""
+        """Add the next packet, and return the pictures that it completes."""
         extension, self._extension = self._extension, b""
         if len(payload) < JPEG_HEADER:
             return []
@@ -122,11 +124,11 @@ class JpegDepacketizer:
         return out
 
     def settle(self) -> list[AccessUnit]:
-        """See `Depacketizer`."""
+        """Return nothing, because `push` holds no complete picture back."""
         return []
 
     def flush(self) -> list[AccessUnit]:
-        """See `Depacketizer`."""
+        """Return the unfinished picture; it is damaged unless it ends with the JPEG end marker."""
         return self._finish(is_whole=bool(self._parts) and self._parts[-1].endswith(END_OF_IMAGE))
 
     def _begin(self, payload: bytes, start: int, ts: int) -> int:
@@ -186,7 +188,10 @@ class JpegDepacketizer:
 
 
 def _side(blocks: int, from_sdp: int) -> int:
-    """Width or height. For more than 255 blocks, cameras send 0 or the lowest eight bits."""
+    """A picture's width or height in pixels, from the packet's count of 8-pixel blocks.
+
+    For more than 255 blocks, cameras send 0 or the lowest eight bits. The SDP's size is used then.
+    """
     return from_sdp if from_sdp and blocks in (0, -(-from_sdp // 8) & 0xFF) else blocks * 8
 
 
@@ -211,7 +216,7 @@ def _frame_header(width: int, height: int, kind: int, table_count: int) -> bytes
 
 
 def _merge(implied: list[bytes], sent: list[bytes]) -> list[bytes]:
-    """The segments of a picture: those from extensions replace those of the same kind."""
+    """Merge a picture's JPEG segments: those `sent` in extensions replace the `implied` ones."""
     markers = {segment[1] for segment in sent} | ({SOF0} if jpeg_frame_header(sent) else set())
     missing = [each for each in (*implied, HUFFMAN_SEGMENT) if each[1] not in markers]
     return [*missing, *sent] if SOS in markers else [*missing, *sent, SCAN_HEADER]

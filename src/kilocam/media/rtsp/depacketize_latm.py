@@ -53,7 +53,7 @@ class LatmDepacketizer:
         self._is_complete = True
 
     def push(self, payload: bytes, ts: int, *, marker: bool, lost: int) -> list[AccessUnit]:
-        """See `Depacketizer`. An element may span packets; the marker bit ends it (section 6.2)."""
+        """Add the next packet. A LATM element may span packets, and ends at the marker bit."""
         out = self.flush() if self._element and ts != self._ts else []
         self._is_complete = self._is_complete and (not lost or not self._element)
         self._element += payload
@@ -61,11 +61,14 @@ class LatmDepacketizer:
         return out + self.flush() if marker or len(self._element) > _MAX_ELEMENT_BYTES else out
 
     def settle(self) -> list[AccessUnit]:
-        """See `Depacketizer`."""
+        """Return nothing, because `push` holds no complete frame back."""
         return []
 
     def flush(self) -> list[AccessUnit]:
-        """See `Depacketizer`. Drops unreadable elements, which would only sound like noise."""
+        """Return the frames of the collected LATM element.
+
+        An unreadable one is dropped as noise.
+        """
         element, is_complete = self._element, self._is_complete
         self._element, self._is_complete = b"", True
         if not element or not is_complete:

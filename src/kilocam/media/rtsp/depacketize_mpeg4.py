@@ -16,7 +16,7 @@ from kilocam.media.rtsp.depacketize_nal import MAX_ACCESS_UNIT
 
 _MAX_HEADER_BYTES = 4096
 _MAX_PICTURES = 256
-"""Pictures in one packet."""
+"""Maximum number of pictures into which one packet is split."""
 _CLOCK_RATE = 90_000
 
 
@@ -60,7 +60,7 @@ class Mpeg4Depacketizer:
         """An earlier picture is missing, which matters unless this one is a key frame."""
 
     def push(self, payload: bytes, ts: int, *, marker: bool, lost: int) -> list[AccessUnit]:
-        """See `Depacketizer`."""
+        """Add the next packet, and return the pictures that it completes."""
         begins = payload.startswith(START_CODE)
         out: list[AccessUnit] = []
         if self._has_picture:
@@ -83,11 +83,11 @@ class Mpeg4Depacketizer:
         return out
 
     def settle(self) -> list[AccessUnit]:
-        """See `Depacketizer`."""
+        """Return nothing, because `push` holds no complete picture back."""
         return []
 
     def flush(self) -> list[AccessUnit]:
-        """See `Depacketizer`."""
+        """Return the unfinished picture, if there is one, marked as damaged."""
         self._damaged = self._has_picture
         out = self._finish() if self._has_picture else []
         self._data.clear()

@@ -98,7 +98,7 @@ class NalDepacketizer(ABC):
         """Number of payloads, or parts of them, that are not NAL units."""
 
     def push(self, payload: bytes, ts: int, *, marker: bool, lost: int) -> list[AccessUnit]:
-        """See `Depacketizer`."""
+        """Add the next packet, and return the access units that it completes."""
         out: list[AccessUnit] = []
         if self._is_closed:
             self._finish_closed(payload, ts, lost, out)
@@ -119,7 +119,11 @@ class NalDepacketizer(ABC):
         return out
 
     def room_after(self, payload: bytes) -> int:
-        """How many packets like the one just pushed, without marker, `extend` can take."""
+        """How many more fragments of this size `extend` may add within the byte limit.
+
+        `payload` is the packet just pushed. The result is 0 unless it is a middle fragment of a NAL
+        unit.
+        """
         at = self.header_bytes
         is_middle = len(payload) > at + 1 and not payload[at] & 0xC0
         if not (self._fragment and is_middle and self.kind(payload) == self.fragment):
@@ -127,16 +131,16 @@ class NalDepacketizer(ABC):
         return (self._max_bytes - self._bytes) // (len(payload) + _OVERHEAD)
 
     def extend(self, parts: list[bytes]) -> None:
-        """Like `push` for such packets, but many at once; `parts` are without their headers."""
+        """Add several middle fragments of the current NAL unit at once, without their headers."""
         self._fragment += parts
         self._bytes += sum(map(len, parts)) + len(parts) * (self.header_bytes + 1 + _OVERHEAD)
 
     def settle(self) -> list[AccessUnit]:
-        """See `Depacketizer`."""
+        """Return the access unit that a marker bit has ended, if there is one."""
         return [self._finish()] if self._is_closed else []
 
     def flush(self) -> list[AccessUnit]:
-        """See `Depacketizer`. A unit without marker is damaged if the stream has markers."""
+        """Return the unfinished access unit. It is damaged if its usual marker bit is missing."""
         out: list[AccessUnit] = []
         if self._fragment:
             self._damaged = True
@@ -177,8 +181,8 @@ class NalDepacketizer(ABC):
     def _change_timestamp(self, ts: int, out: list[AccessUnit]) -> None:
         """At a new timestamp, finish the current unit if it has a picture (quirk 28: no markers).
 
-        Without a picture, it holds parameter sets with another picture's timestamp (Reolink
-        RLC-822A).
+        A unit without a picture continues: it holds parameter sets with another picture's timestamp
+        (Reolink RLC-822A).
         """
         self._end_fragment(out)
         if self._has_picture:

@@ -20,7 +20,7 @@ class MediaOffer:
     aggregate: str
     """The URL for PLAY, keep-alives and TEARDOWN."""
     media: tuple[SdpMedia, ...] = ()
-    """Media to set up."""
+    """The offered media for which the client sends SETUP."""
     offered: str = "none"
     """Text for people that lists all offered media."""
     quirks: frozenset[Quirk] = frozenset()

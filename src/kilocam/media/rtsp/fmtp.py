@@ -8,7 +8,7 @@ from kilocam.media.rtsp.depacketize_h265 import H265_SPROPS
 
 
 def h264_fmtp(parameter_sets: Sequence[bytes]) -> str:
-    """RFC 6184 section 8.1."""
+    """The `a=fmtp` parameters of an H.264 track (RFC 6184 section 8.1)."""
     sps = next((unit for unit in parameter_sets if h264_nal_kind(unit) == H264NalKind.SPS), b"")
     if len(sps) < 4:
         return "packetization-mode=1"
@@ -17,7 +17,7 @@ def h264_fmtp(parameter_sets: Sequence[bytes]) -> str:
 
 
 def h265_fmtp(parameter_sets: Sequence[bytes]) -> str:
-    """RFC 7798 section 7.1."""
+    """The `a=fmtp` parameters of an H.265 track (RFC 7798 section 7.1)."""
     sets = (
         (name, [unit for unit in parameter_sets if h265_nal_kind(unit) == kind])
         for name, kind in H265_SPROPS.items()
@@ -26,7 +26,7 @@ def h265_fmtp(parameter_sets: Sequence[bytes]) -> str:
 
 
 def aac_fmtp(config: bytes) -> str:
-    """RFC 3640 section 3.3.6."""
+    """The `a=fmtp` parameters of an AAC track (RFC 3640 section 3.3.6)."""
     return (
         "streamtype=5; profile-level-id=1; mode=AAC-hbr; sizelength=13; indexlength=3; "
         f"indexdeltalength=3; config={config.hex().upper()}"

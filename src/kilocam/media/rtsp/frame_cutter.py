@@ -15,22 +15,23 @@ _FRAME_HEADER = 4
 _RTP_HEADER = 12
 _VERSION, _MARKER = 0x80, 0x80
 _UNASSIGNED_TYPE = 20
-"""RFC 3551 section 6."""
+"""An RTP payload type that no codec uses (RFC 3551 section 6); it marks an emptied packet."""
 _MASK = 0xFFFFFFFF
 _MAX_LEADING = 16
-"""Packets before a key frame that may have another timestamp: its parameter sets (quirk 28)."""
+"""Maximum number of packets with another timestamp before a key frame. Some cameras send its
+parameter sets so (quirk 28)."""
 
 
 class _VideoPacket(NamedTuple):
     start: int
     end: int
     timestamp: int | None
-    """None for a packet of another payload type on the same channel."""
+    """The RTP timestamp; None for a packet of another payload type on the same channel."""
     marker: bool
 
 
 class RtpFrameCutter:
-    """Implements `FrameCutter` of `recording.log`."""
+    """Finds the video frames in stored RTP packets; implements `FrameCutter` of `recording.log`."""
 
     def key_frame(self, track: TrackLike, payloads: Iterable[bytes], timestamp: int) -> bytes:
         """The packets of the key frame with which `payloads` begin; empty if it is not intact.
@@ -62,14 +63,21 @@ class RtpFrameCutter:
     def sound_times(
         self, sound: TrackLike, video: TrackLike, payload: bytes, timestamp: int
     ) -> list[tuple[int, int]]:
-        """Start of each sound packet, and microseconds since `timestamp`; only files tell that."""
+        """For each audio packet: its offset, and its microseconds after the video's `timestamp`.
+
+        The list is empty unless the audio is from a video file, because only there both clocks have
+        the same origin.
+        """
         if COMMON_ORIGIN not in sound.fmtp:
             return []
         times = self.packet_times(sound, payload, timestamp * sound.clock_rate // video.clock_rate)
         return [(start, ticks * 1_000_000 // sound.clock_rate) for start, _, ticks in times]
 
     def empty_packet(self, packet: bytes) -> bytes:
-        """Only the header, with another payload type: readers count and ignore it (quirk 25)."""
+        """Strip a packet to its header, with a payload type that readers ignore (quirk 25).
+
+        Its sequence number stays, so readers do not report a lost packet.
+        """
         start = bytes((0, _RTP_HEADER, _VERSION, _UNASSIGNED_TYPE))
         return packet[:2] + start + packet[_FRAME_HEADER + 2 : _FRAME_HEADER + _RTP_HEADER]
 

@@ -48,7 +48,8 @@ _RTP_FRAME = 16
 _MAX_DEAD_SOURCES = 8
 _GSTREAMER_HINT = ", or begin its address with gst+rtsp://, which takes multicast and more"
 _NOT_OF_TRANSPORT = frozenset({403, 404, 453, 503})
-"""Refusals of SETUP that no other transport changes. Cameras answer many others in place of 461."""
+"""Status codes of a refused SETUP after which no other transport is tried. All other codes may mean
+"unsupported transport", because many cameras do not use 461 for that."""
 _KEY_REFUSED = 463
 
 
@@ -122,7 +123,10 @@ class Handshake:
         self._keep_alive: KeepAlive | None = None
 
     def make_authenticator(self) -> Authenticator | None:
-        """Create the signer. Another host never gets the password itself (quirk 5)."""
+        """Create the authenticator.
+
+        After a redirect to another host, it refuses Basic (quirk 5).
+        """
         if self._credentials is None:
             return None
         trusted = same_peer(self._first_url, self._url)

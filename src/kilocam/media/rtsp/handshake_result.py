@@ -8,7 +8,8 @@ from kilocam.media.rtsp.mikey import SrtpKey
 from kilocam.media.rtsp.packet_filter import RTCP
 
 _MAX_PACKETS = 200
-"""Number of packets after which a medium without packets gets its first format."""
+"""After this number of packets `detect_formats` stops waiting: a medium that has sent nothing gets
+the first format of its SDP."""
 
 
 class FailureReason(StrEnum):
@@ -24,7 +25,7 @@ class FailureReason(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MediaSetup:
-    """A medium that was set up; `index` counts these media."""
+    """One track of the session, as agreed by SETUP. `index` is its position among the tracks."""
 
     index: int
     media: str
@@ -39,7 +40,7 @@ class MediaSetup:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SrtpChannels:
-    """The keys of an encrypted medium."""
+    """The interleaved channels and the SRTP keys of an encrypted medium."""
 
     channels: tuple[int, int]
     camera_keys: tuple[SrtpKey, ...]
@@ -51,10 +52,10 @@ class SrtpChannels:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Playing:
-    """The session is playing."""
+    """The result of a successful handshake: the camera has accepted PLAY and sends these media."""
 
     sdp: bytes
-    """The description of the decrypted media, without keys."""
+    """The camera's SDP without its SRTP keys, as if the media were not encrypted."""
     media: tuple[MediaSetup, ...]
     session_timeout_s: int
     others: tuple[MediaSetup, ...] = ()
@@ -66,7 +67,10 @@ class Playing:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Redirected:
-    """Close the connection, connect to `address` and call `start()` again."""
+    """The camera redirects the client.
+
+    Close the connection, connect to `address`, call `start()`.
+    """
 
     address: tuple[str, int]
     tls: bool

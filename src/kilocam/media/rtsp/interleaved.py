@@ -33,9 +33,10 @@ _FEW_BLANK = re.compile(rb"[\r\n]{0,8}")
 
 _MAX_KEPT_BYTES = 64
 _BYTES_PER_STEP = 256
-"""The search through this many bytes costs about as much as one candidate."""
+"""Searching this number of bytes counts as one step of work, like checking one possible frame."""
 _USUAL_SIGNS = 16
-"""A packet of video has up to this many `$` by chance; each further one counts as a candidate."""
+"""Number of `$` bytes that a video packet may contain by chance. Each further one counts as a step
+of work, because it must be checked as a possible frame."""
 UNLIMITED_STEPS = 1 << 62
 _NO, _YES, _UNKNOWN = range(3)
 
@@ -44,7 +45,7 @@ Bytes = bytes | bytearray
 
 @dataclass(frozen=True, slots=True)
 class Resync:
-    """Position to continue from, and the bytes skipped before it."""
+    """The result of `resync`: the position to continue from, and what was skipped before it."""
 
     pos: int
     skipped: int = 0
@@ -54,11 +55,11 @@ class Resync:
     message: bytes | None = None
     need_more: bool = False
     steps: int = field(default=0, compare=False)
-    """The work of a search, in checked candidates."""
+    """The work that the search took, counted in possible frames that it checked."""
 
 
 def frame(channel: int, packet: bytes) -> bytes:
-    """Frame a packet for its channel."""
+    """Put the interleaved header (`$`, channel, length) before a packet."""
     if not 0 <= channel < 256 or len(packet) > MAX_FRAME:
         raise LocalProtocolError(
             f"a packet of {len(packet)} bytes on channel {channel} cannot be framed; "
@@ -98,7 +99,8 @@ def resync(
 def garbage_before_last_frame(data: Bytes, channels: frozenset[int]) -> int:
     """Number of bytes before a frame that ends exactly with the stream; 0 without such a frame.
 
-    `resync` waits for what follows a frame in garbage. For the last one, the end is the proof.
+    `resync` waits for what follows a frame in garbage. Nothing follows the last frame of a closed
+    connection, so its exact end must confirm it.
     """
     if not data or _is_frame(data, 0, channels, MAX_FRAME) == _YES:
         return 0
@@ -161,7 +163,10 @@ def _search(
 
 
 def _last_garbage(data: Bytes, first: int, last: int) -> int:
-    """A byte at which the next call goes on searching; `$`, CR or LF would end the search."""
+    """The position of the garbage byte from which the next `resync` continues the search.
+
+    It avoids `$`, CR and LF, which the next call would take for the end of the garbage.
+    """
     first = max(first, last + 1 - _MAX_KEPT_BYTES)
     while last > first and data[last] in b"$\r\n":
         last -= 1

@@ -12,7 +12,8 @@ from kilocam.media.rtsp.quirks import Quirk
 
 MAX_INTERVAL_S = 30
 _SHORT_TIMEOUT_S = 2
-"""A request waits for the next poll of its connection, so half of this would be too late."""
+"""With a session timeout up to this, keep-alives are sent after a quarter of it. Half would be too
+late, because a request waits for the next poll of its connection."""
 
 
 class KeepAlive:

@@ -16,13 +16,13 @@ _FIRST_GOOD_VERSION = b"2017.06.04"
 
 
 def outlives_connection(sdp: bytes) -> bool:
-    """Whether the server of this description keeps sending for a session over TCP that broke."""
+    """Whether this SDP is from an old live555, which keeps sending after its connection broke."""
     found = _LIVE555.search(sdp)
     return found is not None and found[1] < _FIRST_GOOD_VERSION
 
 
 class LateTeardown:
-    """One TEARDOWN, which is signed once more if the camera challenges it."""
+    """Sends one TEARDOWN on a new connection, and repeats it with credentials after a 401."""
 
     def __init__(
         self, url: str, session: str, *, user_agent: str, authenticator: Authenticator | None
@@ -35,7 +35,7 @@ class LateTeardown:
         self._may_sign = True
 
     def start(self) -> bytes:
-        """The request."""
+        """Return the TEARDOWN request to send."""
         return self._client.send(self._request)
 
     def receive_data(self, data: bytes) -> bytes | None:

@@ -27,7 +27,7 @@ _MKI = b"\0\0\0\1"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TransportRequest:
-    """How a handshake asks for the packets."""
+    """The transport that a handshake asks the camera for: TCP, UDP or a tunnel, and SRTP."""
 
     open_ports: Callable[[int], int] | None = None
     """For UDP: opens two ports for a pair of channels, and returns the first. None for TCP."""
@@ -56,11 +56,14 @@ class MediaSetups:
 
     @property
     def channels(self) -> set[int]:
-        """All channels in use."""
+        """The interleaved channels of all media that are set up."""
         return {c for m in self.media for c in (m.rtp_channel, m.rtcp_channel)}
 
     def _free_channel(self) -> int:
-        """The next pair of channels, or the first free one. 32 media cannot use all 128 pairs."""
+        """The RTP channel for the next medium: the next pair in order, or else the first free pair.
+
+        One is always free, because a session has at most 32 media and there are 128 pairs.
+        """
         taken = self.channels
         pairs: list[int] = [2 * len(self.media), *range(0, 256, 2)]
         return next(channel for channel in pairs if not taken & {channel, channel + 1})

@@ -22,7 +22,7 @@ class _Need(Enum):
 
 
 NEED_DATA: Final = _Need.DATA
-"""No complete event; more bytes are needed."""
+"""Returned in place of an event when more bytes must be received first."""
 type_of_need_data = Literal[_Need.DATA]
 
 
@@ -33,8 +33,8 @@ class MessageLimits:
     max_head: int = 16_384
     max_body: int = 262_144
     max_unread: int = 1 << 20
-    """Limit for responses that the peer does not read, and for packets before the response to
-    PLAY."""
+    """Maximum bytes of responses that the peer does not read, and of packets that arrive before the
+    response to PLAY."""
 
 
 DEFAULT_LIMITS: Final = MessageLimits()
@@ -90,7 +90,8 @@ class Response:
     headers: Headers = NO_HEADERS
     body: bytes = b""
     odd: frozenset[str] = frozenset()
-    """Unusual properties of its format: `lf`, `case`, `reason`."""
+    """How the response deviates from the format: `lf` (no CR at line ends), `case` (CSeq in another
+    case), `reason` (no reason phrase)."""
 
 
 @dataclass(frozen=True, slots=True)

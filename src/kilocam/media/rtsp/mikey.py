@@ -14,12 +14,13 @@ from kilocam.media.rtsp.errors import RemoteProtocolError
 
 _KEMAC, _TIMESTAMP, _POLICY, _RANDOM = 1, 5, 10, 11
 _WITH_LENGTH = frozenset({6, 7, 21})
-"""Payloads with a type and a length of 16 bits: identity, certificate, extension."""
+"""Types of MIKEY payloads that are skipped by their 16-bit length: identity, certificate,
+extension."""
 _TEK, _TEK_AND_SALT = 2, 3
 _HAS_MKI = 1
 _CIPHER, _KEY_BYTES, _AUTH, _AUTH_KEY_BYTES, _SALT_BYTES, _TAG_BYTES = 0, 1, 2, 3, 4, 11
 _SWITCHES = (7, 8, 10)
-"""Encryption of RTP, encryption of RTCP, authentication."""
+"""The MIKEY policy parameters that turn on RTP encryption, RTCP encryption and authentication."""
 _AES_CM, _AES_GCM = 1, 6
 _NTP_UNIX = 2_208_988_800
 _HEADER_DATA = re.compile(r'(?i)prot\s*=\s*mikey\b.*?\bdata\s*=\s*"?([A-Za-z0-9+/= ]+)')
@@ -84,7 +85,7 @@ class _Fields:
         return int.from_bytes(self.take(size), "big")
 
     def counted(self, size: int) -> bytes:
-        """Data behind its length, which has `size` bytes."""
+        """Read a length field of `size` bytes, and return the data of that length after it."""
         return self.take(self.number(size))
 
     @property
@@ -101,7 +102,7 @@ def decode_key(text: str) -> bytes:
 
 
 def parse_mikey(text: str) -> SrtpKey:
-    """The first key of a message in Base64; raises `RemoteProtocolError`."""
+    """Read the first SRTP key from a MIKEY message in Base64; raises `RemoteProtocolError`."""
     fields = _Fields(decode_key(text))
     version, _, following = fields.take(3)
     if version != 1:
@@ -166,7 +167,7 @@ def _suite(policy: dict[int, int]) -> SrtpSuite:
 
 
 def build_mikey(key: SrtpKey, *, random: bytes, wall_us: int) -> str:
-    """A message in Base64; `random` has 20 bytes."""
+    """Build the MIKEY message, in Base64, that sends `key` to a camera. `random` has 20 bytes."""
     suite = key.suite
     policy = {
         _CIPHER: _AES_GCM if suite.is_gcm else _AES_CM,

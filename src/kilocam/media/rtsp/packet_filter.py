@@ -13,11 +13,11 @@ from kilocam.media.rtsp.rtp import signed_step
 RTCP = range(192, 224)
 """Second byte of RTCP packets; in RTP it is marker and payload type (RFC 5761 section 4)."""
 _MAX_LOSS = 100
-"""Maximum packet loss while a source changes only its SSRC."""
+"""A new SSRC continues the followed source if fewer packets than this are missing between them."""
 _MAX_STEP_S = 10
 _MAX_SOURCES = 16
 _NEW_SOURCE_PACKETS = 4
-"""A restarted encoder sends a key frame within this number of packets."""
+"""A new SSRC with a key frame within this number of packets counts as a restarted encoder."""
 
 
 class TrackPacketFilter:
@@ -55,9 +55,11 @@ class TrackPacketFilter:
         self._matched = False
         """Whether a packet with the payload type of the SDP has arrived."""
         self._others: dict[int, int] = {}
-        """Number of packets per SSRC that is not followed, as far as it is needed."""
+        """Packet counts of recent SSRCs other than the followed one; they show whether a source is
+        new."""
         self._rival = (-1, 0, 0)
-        """Another source that sends while the followed one is silent, and since when."""
+        """A source that may replace the followed one: its SSRC, the sequence number expected of the
+        followed source, and its own first timestamp since that source fell silent."""
         self.payload_type = -1 if payload_type is None else payload_type
         """The followed payload type: the one from the SDP once such a packet has arrived."""
         self.ssrc = -1

@@ -5,14 +5,16 @@ from dataclasses import dataclass, field
 from kilocam.media.rtsp.packet_filter import RTCP
 
 WAIT_US = 200_000
-"""After this time a missing packet counts as lost."""
+"""Time to wait for a missing packet before it counts as lost."""
 MAX_HELD_PACKETS = 4096
 MAX_HELD_BYTES = 8 << 20
 _MAX_DROPOUT = 16_384
-"""A larger step forward is a new numbering: 10 s of silence end the session before that."""
+"""A larger step forward in the sequence numbers is a restart, not packet loss. An outage that long
+would have ended the session, which allows 10 s of silence."""
 _MAX_MISORDER = 512
 _RESTART_PACKETS = 3
-"""So many consecutive packets far from the expected number begin a new numbering."""
+"""This number of consecutive packets far from the expected sequence number means that the sender
+has restarted its numbering."""
 _MAX_SOURCES = 4
 _RTP_HEADER = 12
 
@@ -37,9 +39,9 @@ class ReorderBuffer:
         self._ready: list[bytes] = []
         self._held_bytes = 0
         self.received = 0
-        """RTP packets passed on."""
+        """Number of RTP packets that were passed on."""
         self.lost = 0
-        """Packets that were missing when their successors were passed on."""
+        """Number of packets that were still missing when later ones were passed on."""
         self.newest = (0, 0)
         """SSRC and extended sequence number of the last packet passed on."""
 
@@ -53,7 +55,7 @@ class ReorderBuffer:
             self._add_rtp(packet, now_us)
 
     def take(self, now_us: int | None) -> list[bytes]:
-        """The packets that are ready at this time; all of them with None."""
+        """Remove and return the packets that are in order or have waited enough; with None, all."""
         for source in self._sources.values():
             if source.held:
                 self._give_up(source, None if now_us is None else now_us - WAIT_US)

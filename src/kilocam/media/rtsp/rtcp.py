@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 RECEIVER_SSRC = 0x4B430001
-"""The source of Kilocam's own RTCP packets."""
+"""The SSRC in the RTCP packets that Kilocam sends as a receiver."""
 _SENDER, _RECEIVER, _DESCRIPTION, _BYE = 200, 201, 202, 203
 _UNIX_EPOCH = 2_208_988_800
 """Seconds from 1900 to 1970."""
@@ -36,12 +36,12 @@ class SenderReport:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReceptionReport:
-    """How the packets of one source have arrived."""
+    """The loss statistics of one RTP source, for an RTCP receiver report."""
 
     ssrc: int
     highest_seq: int
     lost_share: float
-    """Since the last report."""
+    """The share of packets lost since the last report, from 0 to 1."""
     lost: int
 
 
@@ -84,7 +84,7 @@ def has_rtcp_bye(data: bytes) -> bool:
 
 
 def _bodies(data: bytes) -> Iterator[tuple[int, bytes]]:
-    """Type and body of each packet; a length beyond the end is reduced."""
+    """Yield type and body of each RTCP packet in a compound packet; the last may be cut off."""
     pos = 0
     while pos + 4 <= len(data) and data[pos] >> 6 == 2:
         end = pos + 4 + 4 * int.from_bytes(data[pos + 2 : pos + 4], "big")

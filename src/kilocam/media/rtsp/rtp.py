@@ -7,9 +7,10 @@ _HEADER = struct.Struct(">BBHII")
 _MASK = 0xFFFFFFFF
 _HALF = 0x80000000
 MAX_LOST = 3000
-"""A larger step forward is a restart, not packet loss (MAX_DROPOUT, RFC 3550 appendix A.1)."""
+"""A larger step forward in the sequence numbers is a restart, not packet loss (MAX_DROPOUT, RFC
+3550 appendix A.1)."""
 MAX_LATE = 100
-"""A larger step back is a restart, too (MAX_MISORDER)."""
+"""A larger step back in the sequence numbers is a restart, not a late packet (MAX_MISORDER)."""
 _SEEN = (1 << MAX_LATE) - 1
 
 
@@ -58,7 +59,7 @@ def build_rtp(packet: RtpPacket) -> bytes:
 
 
 def signed_step(earlier: int, later: int) -> int:
-    """Difference of two 32-bit timestamps, in the shorter direction."""
+    """`later` minus `earlier` for 32-bit timestamps that wrap; negative if `later` is before."""
     step = (later - earlier) & _MASK
     return step - (1 << 32) if step >= _HALF else step
 
@@ -90,7 +91,10 @@ class SequenceTracker:
         return self._next >= 0 and self._next & 0xFFFF == sequence
 
     def start_anew(self) -> None:
-        """Accept any sequence number next; `lost` stays."""
+        """Forget the sequence numbers, so that any may come next.
+
+        The count of lost packets stays.
+        """
         self._next, self._seen = -1, 0
 
     def push(self, sequence: int) -> int:
@@ -139,7 +143,7 @@ class TimestampUnwrapper:
         self.last: int | None = None
 
     def seed(self, extended: int) -> None:
-        """Extend later timestamps to the value nearest to this one."""
+        """Set the reference: the next timestamp is extended to the value nearest to `extended`."""
         self.last = extended
 
     def peek(self, timestamp: int) -> int:

@@ -109,7 +109,7 @@ _STATIC = {
 _OTHER_NAMES = {
     "h.264": "h264", "h.265": "h265", "hevc": "h265", "g711a": "pcma", "g711u": "pcmu",
 }  # fmt: skip
-"""Names that are not the registered ones (quirk 25)."""
+"""Codec names that some cameras use, and the registered name of each (quirk 25)."""
 _DIRECTIONS = frozenset({"sendonly", "recvonly", "sendrecv", "inactive"})
 _MEDIUM = re.compile(
     r"([A-Za-z]+)\s+\d+(?:/\d+)?\s+([A-Za-z0-9/]+)\s+(\d{1,3})((?:\s+\d{1,3})*)(?:\s.*)?"
@@ -117,7 +117,8 @@ _MEDIUM = re.compile(
 _MAX_FORMATS = 16
 _RTPMAP = re.compile(r"\s*(\d{1,3})\s+([^/\s]+)\s*(?:/\s*(\d{1,9}))?\s*(?:/\s*(\d{1,3}))?.*")
 _PLAIN_RTP = re.compile(r"(?:TCP/)?RTP/AVP|MP2T/RTP/")
-"""Some cameras put the transport here, too, although SETUP decides it (quirk 24)."""
+"""Matches the protocols of an `m=` line that mean unencrypted RTP. Some cameras also put `TCP/`
+there, although SETUP decides the transport (quirk 24)."""
 _FMTP = re.compile(r"\s*(\d{1,3})(?:\s+(.*))?")
 _CONTROL = re.compile(r"[\x00-\x1f\x7f]")
 

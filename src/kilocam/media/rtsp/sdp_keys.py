@@ -65,7 +65,7 @@ def remove_keys(sdp: bytes, *, prefer_srtp: bool) -> tuple[bytes, dict[str, Medi
 
 
 def _control(lines: list[bytes]) -> str:
-    """The control as `parse_sdp` reads it."""
+    """The `a=control` value among a medium's SDP lines, cleaned as `parse_sdp` cleans it."""
     found = (match[1] for line in lines if (match := _CONTROL.match(line)) and match[1].strip())
     return re.sub(r"[\x00-\x1f\x7f]", " ", next(found, b"").decode("utf-8", "replace")).strip()
 

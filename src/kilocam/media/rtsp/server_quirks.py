@@ -12,7 +12,7 @@ from kilocam.media.rtsp.messages import Headers, Response, encode
 class ServerQuirk(StrEnum):
     """A deviation that the server simulates; the numbers are those of `Quirk`.
 
-    The sender of the packets simulates those of the last group.
+    Quirks 14 and 15 concern packets, so the code that sends the packets simulates them.
     """
 
     OTHER_CHANNELS = "13-other-channels"

@@ -20,7 +20,7 @@ class SessionRequest:
     """Picks the media to set up; by default those that can be recorded."""
 
     def headers_for(self, method: str, usual: Headers) -> Headers:
-        """The headers of a request: the usual ones with the changes."""
+        """The `usual` headers of a request, with the added and replaced ones for its method."""
         added = dict(self.headers.get(method, {}))
         if self.require and method != "OPTIONS":
             added["Require"] = self.require
@@ -30,4 +30,4 @@ class SessionRequest:
 
 
 LIVE_MEDIA: Final = SessionRequest()
-"""The usual handshake."""
+"""The request for a camera's live media, with no change to the handshake."""

@@ -17,14 +17,15 @@ _PROFILES = {
 }
 _REPLAY_WINDOW = 1024
 _BUFFER_BYTES = 66_000
-"""The largest packet with its trailer; the binding's own buffer has 1500 bytes."""
+"""Size of the buffer for the largest packet and its SRTP trailer. The buffer that `pylibsrtp`
+allocates has only 1500 bytes."""
 _RTCP_TAG_BYTES = 10
 _MAX_SOURCES = 64
-"""libsrtp keeps a state for each source that has sent a valid packet."""
+"""Maximum number of SSRCs to accept. It bounds memory, because libsrtp keeps a state for each."""
 
 
 class SrtpCipher:
-    """One direction of a medium, RTP and RTCP."""
+    """Encrypts or decrypts the RTP and RTCP packets of one medium, in one direction."""
 
     def __init__(self, key: SrtpKey, *, sending: bool) -> None:
         import pylibsrtp
@@ -81,7 +82,7 @@ class SrtpCipher:
 
 
 def _set_rollovers(session: Any, ssrc: int, count: int) -> None:  # Any: private parts of it
-    """Join a source whose sequence numbers have wrapped before, as in a shared stream."""
+    """Tell libsrtp how often a source's sequence numbers have wrapped before we joined it."""
     import ctypes
 
     from pylibsrtp import _binding

@@ -17,7 +17,7 @@ _TIMEOUT = re.compile(r"(?i)timeout\s*=\s*(\d{1,9})")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TransportAnswer:
-    """The channels that the server uses."""
+    """The interleaved channels that the camera named in its response to SETUP."""
 
     rtp_channel: int
     rtcp_channel: int

@@ -122,7 +122,7 @@ def _credentials(userinfo: str) -> Credentials:
 
 
 def same_peer(a: CameraUrl, b: CameraUrl) -> bool:
-    """Whether `b` may get the same secrets as `a`: same host, and no loss of encryption."""
+    """Whether a redirect from `a` to `b` may get the password: same host, and TLS is not lost."""
     return a.host.lower() == b.host.lower() and (b.tls or not a.tls)
 
 
