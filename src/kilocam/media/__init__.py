@@ -3,7 +3,3 @@
 `bitstream` and `rtsp` are pure parsers. Only `codecs` uses PyAV and GStreamer, so a recorder loads
 no decoder.
 """
-
-from kilocam.released_names import forward_names
-
-__getattr__ = forward_names(__name__)

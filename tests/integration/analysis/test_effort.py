@@ -64,7 +64,7 @@ class CountingDetector(BrightAreas):
 class LiveCamera:
     """Stores a piece every 0.5 s. Its packets stand out only in the window `unusual_s`.
 
-    With the rule `fixed`, which is the default here, the step `FULL` checks each second.
+    By default it has just had a visit, so that the step `FULL` checks it each second.
     """
 
     def __init__(
@@ -73,7 +73,7 @@ class LiveCamera:
         effort: Effort,
         workers: int = 1,
         *,
-        is_adaptive: bool = False,
+        had_visit: bool = True,
         unusual_s: int | None = None,
     ) -> None:
         self.unusual_s = unusual_s
@@ -82,10 +82,8 @@ class LiveCamera:
             CountingDetector(),
             DetectionStateStore(),
         )
-        is_adaptive |= effort is not Effort.FULL
-        options = SchedulerOptions(
-            workers=1, effort=effort, audit_every=1 << 40, is_adaptive=is_adaptive
-        )
+        self.had_visit = had_visit and effort is Effort.FULL
+        options = SchedulerOptions(workers=1, effort=effort, audit_every=1 << 40)
         self.scheduler = Scheduler(
             options, {recording.key: ActivityBaseline(levels=(math.log(100),) * 200)}
         )
@@ -117,6 +115,9 @@ class LiveCamera:
                 codec="h264",
                 durable=False,
             )
+            queues = self.scheduler._queues
+            if self.had_visit and not queues.cameras:
+                queues.add_camera(self.recording.key, 0, self.now_us).object_us = T0 - S
             self.scheduler.offer(ref, StreamPosition(1, start_us), self.now_us)
 
     def task_of(self, job: ScheduledWindow) -> AnalysisTask:
@@ -207,25 +208,25 @@ def test_visits_that_begin_between_key_frames_have_ids_of_their_own() -> None:
     assert times == [T0 + 4 * S, T0 + 6 * S]
 
 
-def test_quiet_camera_is_checked_once_between_key_frames() -> None:
+def test_watched_camera_is_checked_once_between_key_frames() -> None:
     camera = LiveCamera(film(range(0)), Effort.FULL).play()
     assert sum(task.is_follow_up for _, task, _ in camera.outcomes) == SECONDS // 2
 
 
 def test_only_key_frames_are_decoded_while_they_and_the_packets_are_quiet() -> None:
-    camera = LiveCamera(film(range(0)), Effort.FULL, is_adaptive=True).play()
+    camera = LiveCamera(film(range(0)), Effort.FULL, had_visit=False).play()
     assert [outcome.stages["decode"].seen for _, _, outcome in camera.outcomes] == [1] * 6
 
 
 @pytest.mark.parametrize("encoding", [{}, {"gop": 40}, {"b_frames": 2}, {"codec": "h265"}], ids=str)
 def test_unusual_packets_reveal_a_visit_between_two_key_frames(encoding: dict) -> None:
     recording = film(range(43, 58), **encoding)
-    camera = LiveCamera(recording, Effort.FULL, is_adaptive=True, unusual_s=4).play()
+    camera = LiveCamera(recording, Effort.FULL, had_visit=False, unusual_s=4).play()
     assert list(camera.events.values()) == [6.5]
 
 
 def test_camera_is_checked_each_second_after_a_visit() -> None:
-    camera = LiveCamera(film(range(15, 30)), Effort.FULL, is_adaptive=True).play()
+    camera = LiveCamera(film(range(15, 30)), Effort.FULL, had_visit=False).play()
     checked = {task.window.start_us for _, task, _ in camera.outcomes if task.is_follow_up}
     assert checked == {T0 + second * S for second in range(2, SECONDS, 2)}
 

@@ -93,8 +93,6 @@ def test_missing_sound_model_fails_only_if_it_is_asked_for(cache: Path) -> None:
     assert _run(cache).returncode == 0
     assert "models add yamnet" in install_problem("yamnet", cache / "models")
     assert _run(cache, "--sounds").returncode == 1
-    (cache / "models" / "yamnet-sounds.json").touch()  # of release 0.3
-    assert _run(cache, "--sounds").returncode == 0
 
 
 def test_removed_sound_model_stays_removed(cache: Path) -> None:

@@ -28,6 +28,13 @@ def test_defaults_need_no_file() -> None:
     assert settings.analysis.detector == YOLOX_MODEL
 
 
+def test_file_with_removed_values_still_loads(tmp_path: Path, caplog) -> None:
+    text = '[analysis]\nquiet_rule = "fixed"\nspeech_model = "whisper-tiny-en"\nworkers = 3\n'
+    analysis = load_settings(write(tmp_path, text)).analysis
+    assert (analysis.workers, analysis.speech_model) == (3, "")
+    assert "quiet_rule" in caplog.text
+
+
 def test_environment_overrides_the_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("KILOCAM_STORAGE__KEEP", "36h")
     settings = load_settings(write(tmp_path, '[storage]\nkeep = "2d"\nmax_size = "2TiB"\n'))

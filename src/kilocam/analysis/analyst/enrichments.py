@@ -32,7 +32,6 @@ from kilocam.analysis.enrichments.embeddings.service import EmbeddingService
 from kilocam.analysis.enrichments.ocr.service import OcrService
 from kilocam.analysis.enrichments.parcels.service import ParcelService
 from kilocam.analysis.enrichments.plates.service import PlateService
-from kilocam.analysis.enrichments.plugin import ENTRY_POINT_GROUP
 from kilocam.analysis.enrichments.runner import EnrichmentRunner
 from kilocam.analysis.enrichments.states.service import StateService
 from kilocam.analysis.enrichments.strong_look.service import ObjectStorage, StrongLookService
@@ -45,6 +44,7 @@ from kilocam.core import CameraKey, Clock, Gap
 from kilocam.core.database import TenantDatabase
 from kilocam.core.settings import Settings
 from kilocam.core.types.camera_rules import ParcelArea
+from kilocam.enrichments.plugin import ENTRY_POINT_GROUP
 from kilocam.events import EnrichmentStore, SimilarityIndex, WindowWriter
 from kilocam.events.backfill.skipped_windows import read_objects
 from kilocam.events.kinds.model_states import DESCRIPTION_MODEL

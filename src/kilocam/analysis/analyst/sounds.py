@@ -10,7 +10,7 @@ from kilocam.analysis.enrichments.audio.sound_events import MAX_PAUSE_US
 from kilocam.analysis.enrichments.audio.types import AudioOutcome, AudioTask
 from kilocam.analysis.enrichments.declaration import Enrichment
 from kilocam.analysis.models.install_state import install_problem
-from kilocam.analysis.models.manifest import FORMER_SOUND_MODEL, SOUND_MODEL, has_sound_model
+from kilocam.analysis.models.manifest import SOUND_MODEL, has_sound_model
 from kilocam.core import CameraKey, Clock
 from kilocam.core.database import TenantDatabase
 from kilocam.core.failures import task_failure
@@ -87,7 +87,7 @@ def sound_enrichment(
         title=_TITLE,
         service=service,
         share=lambda shares: shares.speech / 2,
-        models=lambda: [SOUND_MODEL, FORMER_SOUND_MODEL],
+        models=lambda: [SOUND_MODEL],
         workers=pool,
         feed="audio",
         stored_service=AudioService(

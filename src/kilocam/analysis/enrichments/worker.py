@@ -9,8 +9,8 @@ from typing import Any
 from kilocam.analysis.models.manifest import (
     EMBEDDING_MODEL,
     OCR_MODEL,
+    SOUND_MODEL,
     load_model,
-    sound_model_name,
     vision_model_name,
 )
 from kilocam.analysis.workers.worker import NICENESS, prepare_process, serve_tasks
@@ -51,7 +51,7 @@ def _load_audio(models: Path, model: str = "") -> Callable[[Any], object]:
 def _load_sounds(models: Path) -> Callable[[Any], object]:
     from kilocam.analysis.enrichments.audio.sound_recognition import SoundRecogniser
 
-    return SoundRecogniser(load_model(sound_model_name(models), models)).process
+    return SoundRecogniser(load_model(SOUND_MODEL, models)).process
 
 
 def _load_loudness(_models: Path) -> Callable[[Any], object]:
@@ -71,13 +71,6 @@ def _load_grey(_models: Path) -> Callable[[Any], object]:
     from kilocam.analysis.picture_reader import PictureReader
 
     return partial(reduce_key_frame, PictureReader())
-
-
-def _load_crop(_models: Path) -> Callable[[Any], object]:
-    from kilocam.analysis.enrichments.released_crops import cut_object
-    from kilocam.analysis.picture_reader import PictureReader
-
-    return partial(cut_object, PictureReader())
 
 
 def _load_embed(models: Path, model: str = EMBEDDING_MODEL) -> Callable[[Any], object]:
@@ -136,7 +129,6 @@ _TASK_LOADERS: Mapping[str, Callable[..., Callable[[Any], object]]] = {
     "sounds": _load_sounds,
     "stored_sounds": _load_sounds,
     "loudness": _load_loudness,
-    "cut": _load_crop,
     "grey": _load_grey,
     "strong_look": _load_strong_look,
     "embed": _load_embed,

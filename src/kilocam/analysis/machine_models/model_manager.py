@@ -30,9 +30,7 @@ from kilocam.analysis.model_catalogue.installer import (
 from kilocam.analysis.model_catalogue.status import catalogue_status, folder_entries, is_writable
 from kilocam.analysis.models.install_state import InstallFiles
 from kilocam.analysis.models.manifest import (
-    FORMER_SPEECH_MODEL,
-    SPEECH_MODEL,
-    SPEECH_MODELS,
+    SUCCESSORS,
     is_installed,
     models_directory,
 )
@@ -155,10 +153,11 @@ class ModelManager:
         So when it becomes the first of several, the others get its models, however they were added.
         """
         keep = self._follow_orders if is_shared else self._write_orders
-        speech_order = ModelOrder(id=SPEECH_MODEL, is_wanted=True, at_us=now_us())
+        started_us = now_us()
 
         async def work() -> None:
-            await self._replace_speech_model(speech_order)
+            for former in SUCCESSORS:
+                await self._replace_former_model(former, started_us)
             await keep()
 
         task = "following orders for models"
@@ -174,16 +173,17 @@ class ModelManager:
         task = f"adding model {name}"
         self._start(task, partial(_repeat, follow, task))
 
-    async def _replace_speech_model(self, order: ModelOrder) -> None:
-        """Whoever had the former speech model gets the present one, which then deletes it."""
-        if not await asyncio.to_thread(is_installed, FORMER_SPEECH_MODEL, self._directory):
+    async def _replace_former_model(self, former: str, at_us: int) -> None:
+        """Install the successor of a model that is still here, which then deletes it."""
+        if not await asyncio.to_thread(is_installed, former, self._directory):
             return
         here = await self._own_models()
-        if not any(e.name in SPEECH_MODELS and e.state == "installed" for e in here.models):
+        successors = {entry.name for entry in CATALOGUE.values() if entry.replaces == former}
+        if not any(e.name in successors and e.state == "installed" for e in here.models):
+            order = ModelOrder(id=SUCCESSORS[former], is_wanted=True, at_us=at_us)
             await self._follow([order], here)
         elif here.is_writable:
-            former = ModelInstaller(own_entry(FORMER_SPEECH_MODEL), self._directory)
-            await asyncio.to_thread(former.remove)
+            await asyncio.to_thread(ModelInstaller(own_entry(former), self._directory).remove)
 
     async def _follow_orders(self) -> None:
         here = await self._own_models()  # first, so that no order is older than this state

@@ -31,14 +31,13 @@ OCR_MODEL = "ppocr-v6-small"
 SPEECH_MODEL = "whisper-base"
 """The speech model of new installations; `speech_models.py` chooses the one in use."""
 SMALL_SPEECH_MODEL, TINY_SPEECH_MODEL = "whisper-small", "whisper-tiny"
-FORMER_SPEECH_MODEL = "whisper-tiny-en"
-"""Earlier releases installed it. It invents English for other languages, so it is never used."""
 SPEECH_MODELS = (SMALL_SPEECH_MODEL, SPEECH_MODEL, TINY_SPEECH_MODEL)
 """The best first."""
 SOUND_MODEL = "yamnet"
 """Without it only speech is recognised in audio."""
-FORMER_SOUND_MODEL = "yamnet-sounds"
-"""A weaker copy that earlier releases installed. It is used until `SOUND_MODEL` replaces it."""
+FORMER_SPEECH_MODEL, FORMER_SOUND_MODEL = "whisper-tiny-en", "yamnet-sounds"
+SUCCESSORS = {FORMER_SPEECH_MODEL: SPEECH_MODEL, FORMER_SOUND_MODEL: SOUND_MODEL}
+"""Models that are never loaded. A machine that still has one replaces it when it starts."""
 EMBEDDING_MODEL = "likeness-mobilenet-v2"
 """Makes embeddings of objects; part of the 32-bit detector."""
 YOLOX_MODEL = "yolox-nano"
@@ -228,20 +227,14 @@ def is_installed(name: str, directory: Path) -> bool:
     return os.path.exists(directory / f"{name}.json")  # noqa: PTH110 - never raises
 
 
-def sound_model_name(directory: Path) -> str:
-    """The model for sounds that is installed, intact or not; `SOUND_MODEL` if there is none."""
-    names = (SOUND_MODEL, FORMER_SOUND_MODEL)
-    return next((name for name in names if is_installed(name, directory)), SOUND_MODEL)
-
-
 def vision_model_name(directory: Path) -> str:
     """The larger vision-language model if it is installed, or else the smaller one."""
     return LARGE_VISION_MODEL if is_installed(LARGE_VISION_MODEL, directory) else VISION_MODEL
 
 
 def has_sound_model(directory: Path) -> bool:
-    """Whether a model for sounds is installed, intact or not."""
-    return is_installed(sound_model_name(directory), directory)
+    """Whether the model for sounds is installed, intact or not."""
+    return is_installed(SOUND_MODEL, directory)
 
 
 def list_manifests(directory: Path) -> Iterator[ModelManifest | ModelError]:
@@ -258,7 +251,6 @@ def list_manifests(directory: Path) -> Iterator[ModelManifest | ModelError]:
 def repair_hint(reference: str, own_advice: str) -> str:
     """How to repair a model: download it, or for a user's own model the advice in `own`."""
     name = reference.partition("@")[0]
-    name = SOUND_MODEL if name == FORMER_SOUND_MODEL else name
     if name in OPTIONAL_MODELS:
         return f"run kilocam models add {name} to fetch it"
     return "run kilocam setup to fetch it" if name in REQUIRED_MODELS else own_advice

@@ -24,8 +24,7 @@ class SpeechModelChoice:
     def name(self) -> str:
         """The configured model, or else the best installed one, or else the missing default."""
         installed = (name for name in SPEECH_MODELS if is_installed(name, self.directory))
-        is_named = self.configured in SPEECH_MODELS  # stored settings may name the former model
-        return self.configured if is_named else next(installed, SPEECH_MODEL)
+        return self.configured or next(installed, SPEECH_MODEL)
 
     def load(self) -> Model:
         """Load it.

@@ -19,9 +19,6 @@ class SchedulerOptions:
     """The highest step. Those above `LOW` need the load of the workers (`record_load`)."""
     quiet_interval_us: int = 6_000_000
     """Interval between analyses of a quiet camera; it may wait 4 s longer."""
-    is_adaptive: bool = True
-    """The interval follows the camera's audit, a residual may replace a key frame, and usual
-    packets the check between key frames."""
     backlog_share: float = 0.2
     """Share of the workers' time for the backlog ..."""
     overload_backlog_share: float = 0.02

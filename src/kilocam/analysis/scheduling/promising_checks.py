@@ -89,7 +89,7 @@ class PromisingChecks:
         motion_load = load * (self._motion_cost_us / self._cost_us if self._cost_us else 1)
         self._motion_load += _LOAD_WEIGHT * (motion_load - self._motion_load)
         self._cost_us = self._motion_cost_us = 0
-        if not (options.is_adaptive and options.effort.reaches(Effort.HIGH)):
+        if not options.effort.reaches(Effort.HIGH):
             return
         self._min_worth = len(self._cameras) / (CHECK_SHARE * options.workers)
         moving = [

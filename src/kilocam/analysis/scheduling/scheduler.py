@@ -168,10 +168,10 @@ class Scheduler:
         queues.counters.record_analysed(camera, job.pending)
         queues.load_control.record_analysed(audit=job.pending.audit, found=found, moved=moved)
         if job.queue is WindowQueue.LIVE:
-            if found and not camera.active and camera.checked_us and queues.options.is_adaptive:
+            if found and not camera.active and camera.checked_us:
                 camera.reliability.record_object(was_announced=job.pending.busy)
             camera.active, camera.shows_objects = changed or found, found
-            camera.prefers_fresh = prefers_fresh and queues.options.is_adaptive
+            camera.prefers_fresh = prefers_fresh
             camera.pixel_count = pixel_count
             queues.backlog.skip_noise(camera, job.pending)
             was_trained = camera.threshold.is_trained

@@ -182,8 +182,6 @@ class WindowDispatcher:
         return camera.in_flight
 
     def _seems_quiet(self, camera: CameraQueueState, pending: PendingWindow) -> bool:
-        return (
-            self._queues.options.is_adaptive
-            and not (camera.active or pending.is_triggered or pending.is_due)
-            and not camera.threshold.is_far_from_usual(pending.complexity[0])
-        )
+        return not (
+            camera.active or pending.is_triggered or pending.is_due
+        ) and not camera.threshold.is_far_from_usual(pending.complexity[0])

@@ -104,7 +104,7 @@ class WindowIntake:
         pending.offered_us = now_us
         pending.is_due = queues.effort.reaches(Effort.HIGH) and not pending.left_to_camera
         if queues.effort is Effort.FULL and not pending.left_to_camera:
-            _judge_watch(camera, pending, always=not queues.options.is_adaptive)
+            _judge_watch(camera, pending)
         if newest is None:
             return
         if newest.left_to_camera:
@@ -150,12 +150,12 @@ class WindowIntake:
             self._queues.enqueue(camera)
 
 
-def _judge_watch(camera: CameraQueueState, pending: PendingWindow, *, always: bool) -> None:
+def _judge_watch(camera: CameraQueueState, pending: PendingWindow) -> None:
     """Where packets and key frames agree that nothing happens, no other frame is decoded."""
     threshold, complexity = camera.threshold, pending.complexity[0]
     is_unusual = threshold.exceeds(complexity, MAX_LEVEL) or threshold.is_far_from_usual(complexity)
     is_recent = 0 <= pending.start_us - camera.object_us < WATCH_AFTER_VISIT_US
-    pending.is_watched = always or is_unusual or is_recent or pending.is_triggered
+    pending.is_watched = is_unusual or is_recent or pending.is_triggered
     pending.doubts_previous = is_unusual and complexity > 0
 
 

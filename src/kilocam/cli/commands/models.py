@@ -10,10 +10,6 @@ from kilocam.analysis.model_catalogue.entries import CATALOGUE, CatalogueEntry, 
 from kilocam.analysis.model_catalogue.installer import ModelInstaller, add_detector
 from kilocam.analysis.model_catalogue.status import catalogue_status, entry_status, folder_entries
 from kilocam.analysis.models.manifest import (
-    FORMER_SOUND_MODEL,
-    FORMER_SPEECH_MODEL,
-    SOUND_MODEL,
-    SPEECH_MODEL,
     SPEECH_MODELS,
     cache_directory,
 )
@@ -29,20 +25,8 @@ from kilocam.events.kinds.model_states import (
     OwnDetector,
 )
 
-_FORMER_NAMES = {FORMER_SOUND_MODEL: SOUND_MODEL, FORMER_SPEECH_MODEL: SPEECH_MODEL}
-
-
-def _present_name(context: click.Context, _parameter: click.Parameter, name: str) -> str:
-    """Removing the former speech model must not remove the one that has replaced it."""
-    is_leftover = name == FORMER_SPEECH_MODEL and context.command.name == "remove"
-    return name if is_leftover else _FORMER_NAMES.get(name, name)
-
-
 _name = click.argument(
-    "name",
-    type=click.Choice([*CATALOGUE, *_FORMER_NAMES], case_sensitive=False),
-    metavar="NAME",
-    callback=_present_name,
+    "name", type=click.Choice([*CATALOGUE], case_sensitive=False), metavar="NAME"
 )
 _cache = click.option(
     "--cache",

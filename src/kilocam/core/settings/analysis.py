@@ -1,12 +1,15 @@
 """The section `analysis`."""
 
+import logging
 from typing import Annotated, Literal
 
-from pydantic import AfterValidator, Field
+from pydantic import AfterValidator, Field, model_validator
 
 from kilocam.core.settings.fields import DurationUs, Section, Weight, checked_id, written_as
 from kilocam.core.types.accelerators import Accelerator
 from kilocam.core.units import parse_duration
+
+_log = logging.getLogger(__name__)
 
 ModelReference = Annotated[
     str,
@@ -48,12 +51,9 @@ class AnalysisSettings(Section):
     effort: Literal["full", "high", "medium", "low", "minimal"] = "full"
     """How closely cameras are watched at most; a full machine steps down by itself. `full`: every
     2 s, each second if a visit is likely, and four pictures a second while there is motion.
-    `high`: the same, but never each second. `medium`: a quiet camera is checked by `quiet_rule`.
-    `low`: two pictures a second while an object moves. `minimal`: only key frames."""
-    quiet_rule: Literal["adaptive", "fixed"] = "adaptive"
-    """How a quiet camera is checked. `adaptive`: below the effort `high` every 4 to 18 s, by how
-    well its packets have announced objects, and mostly without a key frame if its pictures are
-    large. `fixed`: by a key frame every 6 s, and at the effort `full` always each second."""
+    `high`: the same, but never each second. `medium`: a quiet camera is checked every 4 to 18 s,
+    by how well its packets have announced objects. `low`: two pictures a second while an object
+    moves. `minimal`: only key frames."""
     canary: ModelReference = ""
     """Another detector, on trial on some cameras. It is promoted if it agrees with `detector`, and
     rolled back if not."""
@@ -68,11 +68,8 @@ class AnalysisSettings(Section):
     """Cores for reading text in pictures. Default: 0.25 for each 4 cores."""
     plate_share: _Cores | None = None
     """Cores for reading number plates. Default: 0.25 for each 4 cores."""
-    speech_model: Literal[
-        "", "whisper-tiny", "whisper-base", "whisper-small", "whisper-tiny-en"
-    ] = ""
-    """Model that transcribes speech. Default, and in place of `whisper-tiny-en`: the best one
-    that is installed."""
+    speech_model: Literal["", "whisper-tiny", "whisper-base", "whisper-small"] = ""
+    """Model that transcribes speech. Default: the best one that is installed."""
     speech_share: _Cores | None = None
     """Cores for speech. Sounds get up to half as much again. Default: 0.5 for each 4 cores."""
     embedding_share: _Cores | None = None
@@ -87,3 +84,16 @@ class AnalysisSettings(Section):
     tenant_weight: dict[Annotated[str, checked_id("tenant")], Weight] = {}
     """How often the cameras of a tenant are analysed if the machine is overloaded:
     `{ acme = 2.0 }` means twice as often as others. Between 0.1 and 10."""
+
+    @model_validator(mode="before")
+    @classmethod
+    def _migrate(cls, given: object) -> object:
+        """Leave out what a stored file may still have, so that Kilocam starts after an upgrade."""
+        if not isinstance(given, dict):
+            return given
+        kept = dict(given)
+        if kept.pop("quiet_rule", None) == "fixed":
+            _log.warning("analysis.quiet_rule has no effect any more: delete it from the settings")
+        if kept.get("speech_model") == "whisper-tiny-en":
+            del kept["speech_model"]
+        return kept

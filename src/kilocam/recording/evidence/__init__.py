@@ -25,7 +25,6 @@ from kilocam.recording.evidence.clip_stores import (
 )
 from kilocam.recording.evidence.operation_files import OperationFiles
 from kilocam.recording.evidence.report import Handover
-from kilocam.recording.evidence.stray_clips import report_stray_clips
 from kilocam.recording.evidence.zip_export import CaseExporter, name_zip
 
 __all__ = [
@@ -48,5 +47,4 @@ __all__ = [
     "StoredFile",
     "copy_clips",
     "name_zip",
-    "report_stray_clips",
 ]

@@ -35,7 +35,7 @@ __all__ = ["database"]
 EXAMPLES = Path(__file__).parents[4] / "examples"
 IN_VEST, IN_BLUE = (0.1, 0.2, 0.1, 0.6), (0.6, 0.2, 0.1, 0.6)
 TAGGER = """import os, time
-from kilocam.analysis.enrichments.plugin import Tagger
+from kilocam.enrichments.plugin import Tagger
 TAGGER = Tagger(classes=["person"], load=lambda model: lambda pixels, label: {}, core_share=1, {})
 """
 

@@ -40,7 +40,6 @@ from kilocam.analysis.models.manifest import (
     is_installed,
     load_model,
     models_directory,
-    sound_model_name,
 )
 from kilocam.events.kinds.model_states import DESCRIPTION_MODEL
 
@@ -241,15 +240,15 @@ def test_only_files_that_the_folder_lacks_are_downloaded(entry, tmp_path):
     assert "downloading" not in steps
 
 
-def test_former_sound_model_serves_until_it_is_replaced_or_removed(entry, tmp_path):
+def test_former_model_goes_when_its_successor_is_added_or_removed(entry, tmp_path):
     (folder := tmp_path / "models").mkdir()
-    (folder / "yamnet-sounds.json").touch()
-    assert sound_model_name(folder) == "yamnet-sounds"
+    (former := folder / "yamnet-sounds.json").touch()
+    assert not has_sound_model(folder)
     ModelInstaller(replace(entry, replaces="yamnet-sounds"), folder).add()
-    assert not has_sound_model(folder)
-    (folder / "yamnet-sounds.json").touch()
-    assert "yamnet: removed" in models("remove", "yamnet-sounds", cache=tmp_path).stdout
-    assert not has_sound_model(folder)
+    assert not former.exists()
+    former.touch()
+    assert "yamnet: removed" in models("remove", "yamnet", cache=tmp_path).stdout
+    assert not former.exists()
 
 
 def test_advice_for_a_missing_model_knows_the_whole_catalogue():

@@ -105,11 +105,14 @@ async def test_later_command_on_a_machine_outweighs_an_order(api, folder, mirror
     assert not mirror.requests
 
 
-async def test_former_speech_model_is_replaced_at_the_start(api, folder):
+@pytest.mark.parametrize(
+    ("name", "successor"), [("whisper-tiny-en", "whisper-base"), ("yamnet-sounds", "yamnet")]
+)
+async def test_former_model_is_replaced_at_the_start(api, folder, name, successor):
     folder.mkdir()
-    (former := folder / "whisper-tiny-en.json").touch()
+    (former := folder / f"{name}.json").touch()
     async with second_machine(api, folder):
-        await reaches(folder, "whisper-base", "failed")  # the mirror refuses it
+        await reaches(folder, successor, "failed")  # the mirror refuses it
     assert former.exists()  # so the next start tries again
 
 

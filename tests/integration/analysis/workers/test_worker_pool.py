@@ -267,7 +267,7 @@ async def test_cancelled_task_leaves_no_process(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("reads_settings", [False, True])
 def test_starting_worker_exits_silently_with_its_parent(tmp_path: Path, reads_settings) -> None:
-    command = enrichment_command(tmp_path, "cut")
+    command = enrichment_command(tmp_path, "grey")
     if reads_settings:  # they are in the parent's memory
         command = installation_worker_command(tmp_path, tmp_path / "gone", "detector")
     with subprocess.Popen(command, stdin=PIPE, stdout=PIPE, stderr=PIPE) as worker:

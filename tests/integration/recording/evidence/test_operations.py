@@ -15,7 +15,6 @@ from kilocam.core import CameraKey, format_time
 from kilocam.core.operations import OperationWorker
 from kilocam.fleet import SiteCameras
 from kilocam.recording.evidence import ClipCopies, ClipFiles, DatabaseClips, ExportsFull, copy_clips
-from kilocam.recording.evidence.stray_clips import report_stray_clips
 from kilocam.recording.log import Archive, log_files
 from kilocam.recording.log.maintain.footage_transfer import FootageImporter, coverage_records
 
@@ -208,14 +207,3 @@ async def test_exports_have_limited_space_in_the_database(api, monkeypatch):
         await shared.write("default", id_, chunks())
     with pytest.raises(ExportsFull):
         await shared.write("default", "export-2", chunks())
-
-
-async def test_stray_clip_of_an_earlier_release_is_reported_and_stays(api, monkeypatch, caplog):
-    with monkeypatch.context() as earlier_release:
-        earlier_release.setattr("secrets.token_hex", lambda _: "c" * 16)
-        ok(await api.admin().post("/v1/cases", json=KEEP | {"cameras": ["gate"]}))
-    stray = api.installation.data.evidence / f"default.{'a' * 16}.mp4"
-    stray.touch()
-    await report_stray_clips(stray.parent, api.stores.fleet.documents, after_s=0)
-    assert [each.args for each in caplog.records if "no case" in each.message] == [(stray,)]
-    assert stray.exists()

@@ -4,7 +4,7 @@ YAMNet (AudioSet; Gemmeke et al. 2017) scores a patch of 0.96 s. A moment has th
 patches that are half a second apart. Even a short sound lies in both, but a mistake seldom does.
 """
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import cache
 
 from kilocam.analysis.enrichments.audio import spectrogram
@@ -22,7 +22,7 @@ from kilocam.analysis.enrichments.audio.sound_rules import (
     ClassScores,
 )
 from kilocam.analysis.errors import ModelError
-from kilocam.analysis.models.manifest import FORMER_SOUND_MODEL, Model
+from kilocam.analysis.models.manifest import Model
 from kilocam.analysis.models.onnx_session import OnnxSession
 from kilocam.events.kinds.sounds import INCLUDED_SOUNDS
 
@@ -33,7 +33,6 @@ _PATCH, _HOP = 96, HOP_SAMPLES // spectrogram.STEP
 """In spectra."""
 _INPUT = (1, 1, _PATCH, spectrogram.BANDS)
 _RHYTHM_SCORE = 0.9
-_FORMER_THRESHOLD = 0.5
 
 
 class SoundClassifier:
@@ -52,7 +51,6 @@ class SoundClassifier:
                 f"its input is {manifest.input}, not {_INPUT}"
             )
         self._network = OnnxSession(model)
-        self._former_names = manifest.classes if manifest.name == FORMER_SOUND_MODEL else {}
 
     def classify(self, pcm: Waveform, ends: Sequence[int]) -> Iterator[dict[str, float]]:
         """Yield the sounds, with their scores, of the moments that end at these samples."""
@@ -66,16 +64,7 @@ class SoundClassifier:
 
         for end in ends:
             count = (end - spectrogram.FRAME) // spectrogram.STEP + 1
-            if self._former_names:
-                yield _name_former_sounds(score_patch(count, is_extended=False), self._former_names)
-            else:
-                yield _name_sounds(spectra[:count], score_patch)
-
-
-def _name_former_sounds(scores: ClassScores, names: Mapping[int, str]) -> dict[str, float]:
-    """The model of release 0.3 keeps its own rule, because the others do not fit its scores."""
-    rising = sorted((float(scores[column]), name) for column, name in names.items())
-    return {name: score for score, name in rising if score >= _FORMER_THRESHOLD}
+            yield _name_sounds(spectra[:count], score_patch)
 
 
 def _name_sounds(

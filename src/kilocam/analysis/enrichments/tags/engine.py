@@ -9,11 +9,11 @@ from itertools import islice
 from pathlib import Path
 
 from kilocam.analysis.enrichments.box_task import BoxTask
-from kilocam.analysis.enrichments.plugin import ENTRY_POINT_GROUP, MAX_TAGS, TagFunction, Tagger
 from kilocam.analysis.errors import ModelError, format_error
 from kilocam.analysis.models.manifest import load_model
 from kilocam.analysis.pictures import PictureSource, box_slices
 from kilocam.core.types.object_classes import SEEN_LABELS
+from kilocam.enrichments.plugin import ENTRY_POINT_GROUP, MAX_TAGS, TagFunction, Tagger
 from kilocam.events.kinds.event_attributes import TAG_PATTERN
 
 

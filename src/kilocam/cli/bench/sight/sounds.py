@@ -18,7 +18,7 @@ from kilocam.analysis.enrichments.audio.loudness import SAMPLE_RATE, Waveform
 from kilocam.analysis.enrichments.audio.service import SOUND_OPTIONS
 from kilocam.analysis.enrichments.audio.sound_recognition import SoundRecogniser
 from kilocam.analysis.enrichments.audio.types import AudioOutcome, AudioTask
-from kilocam.analysis.models.manifest import load_model, sound_model_name
+from kilocam.analysis.models.manifest import SOUND_MODEL, load_model
 from kilocam.cli.bench.sight.picture_sets import Figures, PictureSet
 from kilocam.core import SECOND_US, CameraKey
 from kilocam.events.kinds.sounds import expand_sounds
@@ -37,7 +37,7 @@ _CAMERA = CameraKey("bench", "sounds")
 
 def score_sounds(clips: PictureSet, models: Path) -> Figures:
     """The figures through G.711, and at 16 kHz. `ms` is the CPU time for a second of a clip."""
-    recogniser = SoundRecogniser(load_model(sound_model_name(models), models))
+    recogniser = SoundRecogniser(load_model(SOUND_MODEL, models))
     narrow = _score(clips, recogniser, pass_g711)
     wide = _score(clips, recogniser, lambda pcm: pcm)
     return {

@@ -248,7 +248,6 @@ class _AnalystProcess:
             effort=Effort(settings.effort),
             weight=by_camera.weight_of,
             duty=devices.duty_at,
-            is_adaptive=settings.quiet_rule == "adaptive",
         )
 
         saved = map(self._installation.data.learned_thresholds, self._installation.analyst_names)

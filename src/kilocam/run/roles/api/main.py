@@ -31,7 +31,6 @@ from kilocam.events.visibility.mask_access import IncompleteMasks
 from kilocam.fleet import Fleet
 from kilocam.fleet.accounts.token_revocations import TokenRevoker
 from kilocam.media.codecs.hwaccel import DecoderSelector, try_devices
-from kilocam.recording.evidence import report_stray_clips
 from kilocam.run.installation.installation import API_NAME, Installation
 from kilocam.run.installation.machine_erasures import catch_up_with_erasures
 from kilocam.run.installation.message_schemas import create_bus
@@ -185,9 +184,6 @@ def _tasks_of_first_process(
         ).run,
         "describing incidents": partial(
             describe_in_idle_time, installation, stores, application.describer
-        ),
-        "looking for clips without a case": partial(
-            report_stray_clips, installation.data.evidence, stores.fleet.documents
         ),
         "watching the link to the central server": partial(
             watch_central_link, installation, stores, application.site_people

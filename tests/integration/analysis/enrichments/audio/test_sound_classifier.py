@@ -1,7 +1,5 @@
 """Google's YAMNet on made-up sounds; `kilocam bench sight` has real ones."""
 
-from dataclasses import replace
-
 import numpy as np
 import pytest
 from testlib.audio_samples import encode_sound, silence
@@ -84,10 +82,3 @@ async def test_worker_finds_sounds_and_their_times_in_footage():
         starts = {each.label: each.from_us for each in reversed((await pool.do(task)).sounds)}
     assert starts["smoke alarm"] == pytest.approx(T0 + 3 * S, abs=S)
     assert starts["siren"] == pytest.approx(T0 + 15 * S, abs=S)
-
-
-def test_model_of_release_0_3_keeps_the_classes_of_its_manifest():
-    model = load_model(SOUND_MODEL, models_directory())
-    manifest = replace(model.manifest, name="yamnet-sounds", classes={390: "siren", 70: "barking"})
-    pcm = np.concatenate([silence(2), beeps(3100), silence(2), wail(4, 1050)])
-    assert heard(SoundRecogniser(replace(model, manifest=manifest)), pcm) == {"siren"}

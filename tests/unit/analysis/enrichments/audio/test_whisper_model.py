@@ -67,7 +67,7 @@ def test_punctuation_and_repetitions_are_no_words(text):
 def test_best_installed_model_is_used_unless_one_is_named(tmp_path):
     choice = SpeechModelChoice(tmp_path)
     (tmp_path / "whisper-tiny-en.json").touch()  # it would invent English
-    assert choice.name == SpeechModelChoice(tmp_path, "whisper-tiny-en").name == "whisper-base"
+    assert choice.name == "whisper-base"
     for name in ("whisper-tiny", "whisper-base", "whisper-small"):
         (tmp_path / f"{name}.json").touch()
         assert choice.name == name

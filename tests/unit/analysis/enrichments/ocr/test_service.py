@@ -16,12 +16,10 @@ from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Gr
 from kilocam.analysis.enrichments.ocr.request_queue import OcrOptions, OcrQueue
 from kilocam.analysis.enrichments.ocr.service import OcrService
 from kilocam.analysis.enrichments.ocr.types import OcrOutcome, OcrTask, TextLine
-from kilocam.analysis.enrichments.released import Reading
 from kilocam.analysis.errors import FootageError, ModelError, WorkerError
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.core import CameraKey, SystemClock, Window, now_us
-from kilocam.core.background import in_background
 from kilocam.core.types.geometry import WHOLE_PICTURE
 from kilocam.events.kinds.analysis_results import Contribution, ResultRejected
 
@@ -467,13 +465,3 @@ async def test_missing_model_is_reported() -> None:
         scenario.workers.errors.append(ModelError("model eye: missing"))
         scenario.looked()
         await scenario.until(lambda: scenario.service.problem == "model eye: missing")
-
-
-@pytest.mark.asyncio
-async def test_released_class_runs_by_itself() -> None:
-    parts, counts = RunningService(), Counter[str]()
-    reading = Reading(parts.footage, parts.workers, parts.storage, SystemClock(), counts=counts)
-    async with in_background(reading.run()):
-        reading.looked(_summary(now_us() / S))
-        await parts.until(lambda: counts["kept"] == 1)
-    assert (reading.counts, reading.problem, len(parts.storage.saved)) == (counts, "", 1)
