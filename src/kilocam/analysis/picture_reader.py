@@ -7,7 +7,6 @@ decode the whole GOP in order.
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import cached_property, partial
 from itertools import chain, groupby, islice
 from operator import itemgetter
 
@@ -15,9 +14,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from kilocam.analysis.errors import FootageError
-from kilocam.analysis.key_frame import read_key_frame
-from kilocam.analysis.pictures import TOLERANCE_US, Picture, StoredPieces
-from kilocam.core import CameraSession, Piece, PieceFlag, Track
+from kilocam.analysis.pictures import TOLERANCE_US, StoredPieces
+from kilocam.core import CameraSession, Piece, Track
 from kilocam.core.types.accelerators import DecoderDevices
 from kilocam.media.codecs import (
     DecodedPicture,
@@ -30,22 +28,18 @@ from kilocam.media.codecs import (
     PictureFormat,
     Sample,
     decode_all,
-    decode_luma,
     open_residual_decoder,
     rtp_picture_format,
-    timestamp_at,
 )
-from kilocam.media.codecs.grey import reduce_luma
 from kilocam.media.codecs.hwaccel import DecoderSelector, device_decoder
 from kilocam.media.rtsp import AccessUnit, AccessUnitReader, UnitKind
 
 type EncodedPicture = tuple[Sample, PictureFormat]
-"""The times of the sample are microseconds of wall time."""
-_KEY = int(PieceFlag.KEY)
+"""A picture before decoding. The times of its sample are microseconds of wall time."""
 _MIN_DEVICE_BYTES = 60_000
 """A smaller key frame takes only a few milliseconds in software."""
 _RESIDUAL_CHOICE = 9
-"""The residual is that of one of the first so many frames."""
+"""The frame for a window's residual is chosen among this number of its first predicted frames."""
 _MIN_RESIDUAL_SHARE = 0.25
 """A frame with a smaller share of the largest one's bytes may only repeat a picture."""
 
@@ -80,42 +74,6 @@ class StoredPicture:
         return self.decoded.luma()
 
 
-@dataclass(frozen=True)
-class LumaPicture:
-    """A key frame of which only the brightness is decoded; `rgb` decodes it again, in colour."""
-
-    at_us: int
-    format: H264Format
-    plane: NDArray[np.uint8]
-    decode: Callable[[], StoredPicture]
-
-    @property
-    def width(self) -> int:
-        """In square pixels."""
-        return self.format.display_size[0]
-
-    @property
-    def height(self) -> int:
-        """In square pixels."""
-        return self.format.display_size[1]
-
-    def rgb(self, width: int, height: int) -> NDArray[np.uint8]:
-        """The whole picture scaled to height x width x 3; raises `FootageError`."""
-        return self._in_colour.rgb(width, height)
-
-    def grey(self, width: int, height: int) -> NDArray[np.uint8]:
-        """The whole picture scaled to height x width; each cell is the mean of its pixels."""
-        return reduce_luma(self.plane, width, height, full_range=self.format.full_range)
-
-    def luma(self) -> NDArray[np.uint8]:
-        """The brightness of each coded pixel."""
-        return self.plane
-
-    @cached_property
-    def _in_colour(self) -> StoredPicture:
-        return self.decode()
-
-
 class PictureReader:
     """A `PictureSource` for stored H.264, H.265, MPEG-4 part 2 and Motion JPEG.
 
@@ -140,7 +98,15 @@ class PictureReader:
         Raises:
             FootageError: the first picture is a key frame and cannot be decoded.
         """
-        return self._read(footage, from_us, self._key_frame)
+        encoded = _encoded_pictures(footage)
+        run = _run_until(encoded, from_us)
+        if len(run) == 1:
+            first = self._key_frame(*run[0])
+            yield first
+            from_us = first.at_us + 1
+        for picture in _decode(chain(run, encoded), deblocking=self._deblocking):
+            if picture.at_us >= from_us:
+                yield picture
 
     def use_devices(self, devices: DecoderDevices) -> None:
         """Decode large key frames on these devices from now on."""
@@ -149,10 +115,6 @@ class PictureReader:
             selector.use(devices)
             self._devices = devices
             self._on_device = KeyFrameDecoder(opener=selector.open) if devices else None
-
-    def luma_first(self, footage: StoredPieces, from_us: int) -> Iterator[Picture]:
-        """The same without deblocking, if the colours of a first key frame are seldom needed."""
-        return self._read(footage, from_us, self._key_frame_luma)
 
     def residual(self, footage: StoredPieces, from_us: int) -> NDArray[np.uint8] | None:
         """The brightness of a predicted frame soon after `from_us`, without its references.
@@ -175,7 +137,7 @@ class PictureReader:
     def residuals(
         self, footage: Iterable[tuple[CameraSession, Piece]], every_us: int
     ) -> Iterator[tuple[int, NDArray[np.uint8]]]:
-        """Times and residuals at an interval; of no B-frames, as those hold too little."""
+        """Yield a time and a residual every `every_us`. B-frames hold too little for that."""
         due_us = newest_us = 0
         for sample, entry in _encoded_pictures(footage):
             is_due, newest_us = sample.pts >= max(due_us, newest_us), max(newest_us, sample.pts)
@@ -186,34 +148,6 @@ class PictureReader:
                     continue
             if is_due or sample.key:
                 due_us = sample.pts + every_us
-
-    def _read[KeyFrame: Picture](
-        self,
-        footage: StoredPieces,
-        from_us: int,
-        decode_key_frame: Callable[[Sample, PictureFormat], KeyFrame],
-    ) -> Iterator[KeyFrame | StoredPicture]:
-        encoded = _encoded_pictures(footage)
-        usual = usual_key_frame(footage)
-        if usual is not None and usual[0].pts >= from_us:
-            run, encoded = [usual], islice(encoded, 1, None)
-        else:
-            run = _run_until(encoded, from_us)
-        if len(run) == 1:
-            first = decode_key_frame(*run[0])
-            yield first
-            from_us = first.at_us + 1
-        for picture in _decode(chain(run, encoded), deblocking=self._deblocking):
-            if picture.at_us >= from_us:
-                yield picture
-
-    def _key_frame_luma(self, sample: Sample, picture_format: PictureFormat) -> Picture:
-        decode = partial(self._key_frame, sample, picture_format)
-        if isinstance(picture_format, H264Format) and not self._device_for(sample, picture_format):
-            plane = decode_luma(sample, picture_format)
-            if plane is not None:
-                return LumaPicture(sample.pts, picture_format, plane, decode)
-        return decode()
 
     def _key_frame(self, sample: Sample, picture_format: PictureFormat) -> StoredPicture:
         if on_device := self._device_for(sample, picture_format):
@@ -229,38 +163,15 @@ class PictureReader:
         return self._on_device if has_device and len(sample.data) >= _MIN_DEVICE_BYTES else None
 
 
-def usual_key_frame(footage: StoredPieces) -> EncodedPicture | None:
-    """The first encoded picture, if `read_key_frame` can read it."""
-    if not footage or footage[0][1].key_offset < 0:
-        return None
-    session, first = footage[0]
-    if (video := _video_track(session)) is None or video.clock_rate <= 0:
-        return None
-    ts = timestamp_at(first, first.key_us, video.clock_rate) if first.key_offset else first.media_ts
-    payloads, last = [first.payload], first
-    for its_session, piece in footage[1:]:
-        if piece.media_ts != ts:
-            break
-        if its_session != session or (int(piece.flags) | int(last.flags)) & ~_KEY:
-            return None
-        payloads.append(piece.payload)
-        last = piece
-    if (found := read_key_frame(video, payloads, first.key_offset, ts)) is None:
-        return None
-    data, parameter_sets = found
-    picture_format = parameter_sets and rtp_picture_format("h264", parameter_sets, session.rotation)
-    if not picture_format:
-        return None
-    at_us = last.wall_us + (ts - last.media_ts) * 1_000_000 // video.clock_rate
-    return Sample(track=1, pts=at_us, dts=at_us, duration=0, key=True, data=data), picture_format
-
-
 def _video_track(session: CameraSession) -> Track | None:
     return next((track for track in session.tracks if track.media == "video"), None)
 
 
 def _run_until(encoded: Iterator[EncodedPicture], at_us: int) -> list[EncodedPicture]:
-    """The pictures from a key frame up to the first one at or after `at_us`; empty without it."""
+    """The first picture at or after `at_us`, preceded by all since the last key frame.
+
+    The list is empty if the footage ends before `at_us`.
+    """
     run: list[EncodedPicture] = []
     for sample, picture_format in encoded:
         if sample.key:
@@ -272,7 +183,10 @@ def _run_until(encoded: Iterator[EncodedPicture], at_us: int) -> list[EncodedPic
 
 
 def _cheap_frame(frames: list[EncodedPicture]) -> EncodedPicture | None:
-    """A small frame that is a picture of its own. The first one also refines its key frame."""
+    """Choose the smallest frame that does more than repeat the picture before it.
+
+    The first frame is avoided: it also refines the key frame, which looks like motion.
+    """
     frames = frames[1:] or frames
     least = _MIN_RESIDUAL_SHARE * max((len(sample.data) for sample, _ in frames), default=0)
     enough = (each for each in frames if len(each[0].data) >= least)

@@ -9,8 +9,7 @@ from av.video.codeccontext import VideoCodecContext
 from tests.fakes.encoded_footage import T0, Recording, encode, pictures_of, record
 
 from kilocam.analysis.errors import FootageError
-from kilocam.analysis.picture_reader import LumaPicture, PictureReader
-from kilocam.core.compiled import load_compiled
+from kilocam.analysis.picture_reader import PictureReader
 
 S = 1_000_000
 
@@ -23,19 +22,6 @@ def test_key_frame_is_decoded_from_its_piece(busy: Recording) -> None:
     assert (picture.width, picture.height) == (640, 360)
     assert picture.rgb(300, 300).shape == (300, 300, 3)
     assert picture.grey(96, 54).shape == (54, 96)
-
-
-@pytest.mark.skipif(
-    load_compiled("kilocam.media.codecs.luma._luma").module is None, reason="it is not compiled"
-)
-def test_brightness_alone_gives_the_same_picture(busy: Recording) -> None:
-    reader, footage = PictureReader(deblocking=False), busy.between(T0, T0 + 600_000)
-    whole, (luma, second) = next(reader(footage, T0)), islice(reader.luma_first(footage, T0), 2)
-
-    assert isinstance(luma, LumaPicture)
-    assert (luma.at_us, luma.width, luma.height, second.at_us) == (T0, 640, 360, T0 + 100_000)
-    assert np.array_equal(luma.grey(96, 54), whole.grey(96, 54))
-    assert np.array_equal(luma.rgb(300, 300), whole.rgb(300, 300))
 
 
 def test_key_frame_inside_a_piece_is_found_after_timestamps_wrapped(street: Path) -> None:

@@ -6,12 +6,10 @@ object's colours. Names are stable, whereas compression, night and light change 
 
 from collections.abc import Iterable, Mapping
 from functools import cache
-from operator import mul
 
 import numpy as np
 from numpy.typing import NDArray
 
-from kilocam.analysis.detection.motion.motion_detection import PIXEL_LOOPS
 from kilocam.core.types.geometry import Box
 
 COLOURS = (
@@ -44,7 +42,7 @@ _HUE_NAMES = np.array(
         for name in ("red", "orange", "yellow", "green", "blue", "purple", "pink", "red")
     ]
 )
-_WEIGHTS = (1.0,) * 3 + (2.5,) * 8
+_WEIGHTS = np.array((1.0,) * 3 + (2.5,) * 8)
 """Hues weigh more, because shadows, windows, tyres and streets are grey and black."""
 _DROPPED_BITS = 3
 
@@ -89,31 +87,24 @@ def _to_pixels(fractions: Iterable[float], size: int) -> list[int]:
     return [0 if at < 0 else size if at > 1 else round(at * size) for at in fractions]
 
 
-def count_colours(part: Pixels, table: bytes, /) -> list[int]:
-    """The number of pixels of each of the `COLOURS`; `_pixel_loops.c` does the same."""
-    red, green, blue = (part >> _DROPPED_BITS).T.astype(np.uint16, order="C")
-    colours = np.frombuffer(table, np.uint8).take(red << 10 | green << 5 | blue)
-    counts: list[int] = np.bincount(colours.ravel(), minlength=len(COLOURS)).tolist()
-    return counts
-
-
 def _colour_shares(part: Pixels) -> list[float]:
     """Share of each colour in a part of the picture; empty if it has too few pixels."""
     if part.shape[0] * part.shape[1] < _LEAST_PIXELS:
         return []
-    count_all = PIXEL_LOOPS.count_colours if PIXEL_LOOPS else count_colours
-    counts: list[float] = list(map(mul, count_all(part, _colour_table()), _WEIGHTS, strict=False))
-    total = sum(counts)
-    return [count / total for count in counts]
+    red, green, blue = (part >> _DROPPED_BITS).transpose(2, 0, 1).astype(np.uint16, order="C")
+    colours = _colour_table().take(red << 10 | green << 5 | blue)
+    counts = np.bincount(colours.ravel(), minlength=len(COLOURS)) * _WEIGHTS
+    shares: list[float] = (counts / counts.sum()).tolist()
+    return shares
 
 
 @cache
-def _colour_table() -> bytes:
+def _colour_table() -> NDArray[np.uint8]:
     """Look-up table with the colour of each cell of the RGB cube, with five bits per channel."""
     steps = (np.arange(32) << _DROPPED_BITS) + (1 << _DROPPED_BITS) // 2
     red, green, blue = np.meshgrid(steps, steps, steps, indexing="ij")
     cells = np.stack([red, green, blue], axis=-1).reshape(-1, 3).astype(np.uint8)
-    return classify_pixels(cells).astype(np.uint8).tobytes()
+    return classify_pixels(cells).astype(np.uint8)
 
 
 def main_colours(shares: Mapping[str, float]) -> tuple[str, ...]:

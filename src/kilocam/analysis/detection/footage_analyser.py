@@ -24,7 +24,6 @@ class FootageAnalyser(WindowAnalyser):
         super().__init__(
             detector,
             reader,
-            quiet_pictures=reader.luma_first,
             followed_pictures=self._decoders,
             residuals=reader.residual,
         )

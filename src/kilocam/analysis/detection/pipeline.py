@@ -207,7 +207,6 @@ class WindowAnalyser:
     Args:
         detector: finds the objects.
         pictures: decodes the footage.
-        quiet_pictures: decodes it with less effort if object detection will probably not run.
         followed_pictures: decodes it with a decoder that stays open for the camera's next task.
         residuals: decodes single predicted frames; without it, each key frame is decoded.
     """
@@ -217,13 +216,11 @@ class WindowAnalyser:
         detector: Detector,
         pictures: PictureSource,
         *,
-        quiet_pictures: PictureSource | None = None,
         followed_pictures: PictureSource | None = None,
         residuals: ResidualSource = lambda _footage, _from_us: None,
     ) -> None:
         self._detector = detector
         self._pictures = pictures
-        self._quiet_pictures = quiet_pictures or pictures
         self._followed_pictures = followed_pictures or pictures
         self._residuals = residuals
 
@@ -251,10 +248,9 @@ class WindowAnalyser:
         """The first picture is decoded before any is analysed, so that a retry repeats none."""
         start_us, end_us = task.window.start_us, task.window.end_us
         has_rest = run.continued is not None and run.wants_more and not run.may_skip_rest
-        source = self._pictures if run.expects_objects else self._quiet_pictures
         needs_all_frames = has_rest or task.is_watched or not _has_key_frame(task)
-        if task.is_followed and needs_all_frames:
-            source = self._followed_pictures
+        keeps_decoder = task.is_followed and needs_all_frames
+        source = self._followed_pictures if keeps_decoder else self._pictures
         earlier: Iterable[Picture] = ()
         # A short window may lie between the two. It gets its own analysis in the backlog.
         rest_end_us = _next_key_us(task, task.previous or task.window, start_us)
@@ -408,13 +404,6 @@ class _Analysis:
         has_time = task.is_imported or (task.is_followed and task.effort.reaches(Effort.HIGH))
         is_urgent = has_time and self.tracker.is_urgent(self._analysed_us, task.corrections.lines)
         return task.sample_interval_us // (2 if is_urgent else 1)
-
-    @property
-    def expects_objects(self) -> bool:
-        """Whether object detection will probably run on the key frame."""
-        task = self._task
-        is_likely = task.state.had_change or self._residual.has_shown_motion
-        return task.detects_objects and (is_likely or self._must_detect(task.window.start_us))
 
     def _must_detect(self, at_us: int) -> bool:
         """Whether object detection runs on a key frame even without a change."""

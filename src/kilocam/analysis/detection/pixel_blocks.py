@@ -5,7 +5,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from kilocam.analysis.detection.motion.motion_detection import HEIGHT, PIXEL_LOOPS
+from kilocam.analysis.detection.motion.motion_detection import HEIGHT
 from kilocam.analysis.pictures import Picture
 from kilocam.analysis.streams.alignment import AlignedPicture
 
@@ -23,7 +23,7 @@ class PixelBlocks(NamedTuple):
     size: tuple[int, ...]
     """Of the coded picture. Blocks of different sizes cannot be compared."""
     digests: bytes
-    """8 bytes for each block."""
+    """A hash of 8 bytes for each block."""
     contrasts: bytes
     """The brightest minus the darkest pixel of each block."""
 
@@ -35,22 +35,17 @@ def sample_blocks(picture: Picture) -> PixelBlocks | None:
 
 
 def blocks_of(luma: NDArray[np.uint8]) -> PixelBlocks | None:
-    """The blocks of a plane of brightness."""
+    """Sample blocks from the brightness of a picture; None if the picture is tiny."""
     rows, columns = (each // _BLOCK for each in luma.shape)
     if min(rows, columns) < _BLOCK:
         return None
     margin = -(-rows * OVERLAY_ROWS // HEIGHT)
     inner = luma[margin * _BLOCK : (rows - margin) * _BLOCK, : columns * _BLOCK]
     down, across = max(1, (rows - 2 * margin) // _BLOCK_ROWS), max(1, columns // _BLOCK_COLUMNS)
-    measure = PIXEL_LOOPS.measure_blocks if PIXEL_LOOPS else measure_blocks
-    return PixelBlocks(luma.shape, *measure(inner, down, across))
-
-
-def measure_blocks(luma: NDArray[np.uint8], down: int, across: int, /) -> tuple[bytes, bytes]:
-    """Digests and contrasts of every `down` x `across` block; `_pixel_loops.c` does the same."""
-    # A line of a block is one number.
-    lines = luma.view(np.uint64).reshape(-1, _BLOCK, luma.shape[1] // _BLOCK)
+    # The 8 pixels of a block's line are handled as one number of 64 bits.
+    lines = inner.view(np.uint64).reshape(-1, _BLOCK, columns)
     chosen = np.ascontiguousarray(lines[::down, :, ::across].transpose(1, 0, 2)).reshape(_BLOCK, -1)
-    pixels = chosen.view(np.uint8).reshape(_BLOCK, -1, _BLOCK)
-    contrasts = pixels.max(axis=0).max(axis=1) - pixels.min(axis=0).min(axis=1)
-    return (_MIXER @ chosen).tobytes(), contrasts.tobytes()
+    # NumPy reduces a first axis much faster than a short last one.
+    pixels = chosen.view(np.uint8).reshape(_BLOCK, -1, _BLOCK).transpose(0, 2, 1)
+    contrasts = np.ptp(pixels.reshape(_BLOCK * _BLOCK, -1), axis=0)
+    return PixelBlocks(luma.shape, (_MIXER @ chosen).tobytes(), contrasts.tobytes())

@@ -5,15 +5,11 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from kilocam.analysis.detection.motion.motion_detection import WIDTH, Grey
+from kilocam.analysis.detection.motion.motion_detection import Cells, Grey
 from kilocam.analysis.detection.pixel_blocks import OVERLAY_ROWS
-from kilocam.core.compiled import load_compiled
 
-Edges = bytes
-"""Values of type float32. Compiled code handles them faster than numpy begins to."""
-_Values = NDArray[np.float32]
-MEASURES = load_compiled("kilocam.analysis.health._picture_measures").module
-"""Has the functions here and in `frozen_picture.py` that take bytes."""
+Edges = NDArray[np.float32]
+"""The directions of a picture's edges, as a vector of length 1; all zeros in a plain picture."""
 
 
 class SceneFeatures(NamedTuple):
@@ -22,39 +18,24 @@ class SceneFeatures(NamedTuple):
     brightness: float
     peak: float
     spread: float
-    """Standard deviation."""
+    """Standard deviation of the brightness."""
     detail: float
     """Curvature of the brightness that a tenth of the picture exceeds. Shading has none."""
     edges: Edges
-    """Directions of edges, of length 1 in all, or 0. The product of two is their likeness."""
-
-
-def measure_scene(grey: Grey) -> SceneFeatures:
-    """Measure the picture of motion detection."""
-    measure = MEASURES.measure_grey if MEASURES else measure_grey
-    return SceneFeatures._make(measure(grey.tobytes()))
 
 
 def compare_edges(one: Edges, other: Edges) -> float:
-    """1 for the same edges, about 0 for unrelated ones."""
-    product: float = (MEASURES.multiply_edges if MEASURES else multiply_edges)(one, other)
-    return product
+    """The likeness of two pictures: 1 for the same edges, about 0 for unrelated ones."""
+    return float(one @ other)
 
 
-def multiply_edges(one: Edges, other: Edges, /) -> float:
-    """The scalar product."""
-    return float(np.frombuffer(one, np.float32) @ np.frombuffer(other, np.float32))
+def blend_edges(usual: Edges, new: Edges, rate: float) -> Edges:
+    """The mean of two pictures' edges, in which `new` has the weight `rate`."""
+    return _unit_length(usual + np.float32(rate) * (new - usual))
 
 
-def blend_edges(usual: Edges, new: Edges, rate: float, /) -> Edges:
-    """A weighted mean, of length 1."""
-    one, other = np.frombuffer(usual, np.float32), np.frombuffer(new, np.float32)
-    return _unit_length(one + np.float32(rate) * (other - one)).tobytes()
-
-
-def measure_grey(pixels: bytes, /) -> tuple[float, float, float, float, bytes]:
-    """The fields of `SceneFeatures`."""
-    grey = np.frombuffer(pixels, np.uint8).reshape(-1, WIDTH)
+def measure_scene(grey: Grey) -> SceneFeatures:
+    """Measure the picture of motion detection, without the rows in which cameras draw text."""
     inner = grey[OVERLAY_ROWS:-OVERLAY_ROWS].astype(np.float32)
     rows = inner[::2] + inner[1::2]
     cells = (rows[:, ::2] + rows[:, 1::2]) * np.float32(0.25)
@@ -65,17 +46,17 @@ def measure_grey(pixels: bytes, /) -> tuple[float, float, float, float, bytes]:
     brightness = float(cells.sum()) / cells.size
     deviation = (cells - np.float32(brightness)).ravel()
     spread = (float(deviation @ deviation) / cells.size) ** 0.5
-    return brightness, float(cells.max()), spread, detail, _edges(inner, detail).tobytes()
+    return SceneFeatures(brightness, float(cells.max()), spread, detail, _edges(inner, detail))
 
 
-def strongest_contrast(contrasts: bytes, /) -> float:
+def strongest_contrast(contrasts: bytes) -> float:
     """The mean contrast of the fifth of the blocks that have the most."""
     first = len(contrasts) * 4 // 5
     strongest = np.partition(np.frombuffer(contrasts, np.uint8), first)[first:]
     return float(strongest.sum()) / strongest.size
 
 
-def _edges(cells: _Values, detail: float) -> _Values:
+def _edges(cells: Cells, detail: float) -> Edges:
     """The doubled angle of each gradient, so that it does not matter which side is brighter.
 
     Strong edges count little more than weak ones. So lamps and infra-red light change little.
@@ -89,6 +70,6 @@ def _edges(cells: _Values, detail: float) -> _Values:
     return _unit_length(edges.ravel())
 
 
-def _unit_length(edges: _Values) -> _Values:
+def _unit_length(edges: Edges) -> Edges:
     """The same direction with length 1; zeros stay zeros."""
     return edges * np.float32(1 / max(float(edges.dot(edges)) ** 0.5, 1e-6))

@@ -11,22 +11,22 @@ from typing import NamedTuple
 
 import numpy as np
 
-from kilocam.analysis.detection.motion.motion_detection import WIDTH, Grey
+from kilocam.analysis.detection.motion.motion_detection import Grey
 from kilocam.analysis.detection.pixel_blocks import OVERLAY_ROWS, PixelBlocks
-from kilocam.analysis.health.features import MEASURES
 
 _COMPARED, _COMPARED_FROZEN = 4, 24
-"""Earlier key frames; one of them probably had the same quantiser. Only few cameras need many."""
+"""Earlier key frames that a new one is compared with: usually, and once the picture seems frozen.
+One of them probably had the same quantiser."""
 _MIN_CONTRAST = 14
 _MIN_BLOCKS = 80
-"""Shares are of at least so many blocks, because a few may be equal by chance."""
+"""Least denominator of the share of equal blocks, because a few may be equal by chance."""
 _FROZEN_SHARE, _HINT_SHARE = 0.15, 0.025
 """Shares of equal blocks. A frozen picture needs one key frame with the first, and another with the
 second: it has few equal blocks while the quantiser changes."""
 _FROZEN_US = 11_000_000
 _LIVE_SHARE = 0.1
 _MIN_MISSES = 4
-"""Without a visible change, so many key frames in a row must look live to end the fault."""
+"""Key frames in a row that must look live to end the fault, if nothing changes visibly."""
 _LOOP_SHARE = 0.9
 _VISIBLE_STEP = 14
 _MAX_CHANGED_CELLS = 3
@@ -46,7 +46,7 @@ class FrozenPictureCheck:
     __slots__ = ("_first_us", "_grey", "_has_match", "_hints", "_key_frames", "_misses", "_usual")
 
     def __init__(self) -> None:
-        self._grey: bytes | None = None
+        self._grey: Grey | None = None
         self._key_frames: list[_KeyFrame] = []
         self._first_us = self._hints = self._misses = 0
         self._has_match = False
@@ -62,8 +62,8 @@ class FrozenPictureCheck:
         self, at_us: int, gop_us: int, grey: Grey, blocks: PixelBlocks
     ) -> tuple[bool, int] | None:
         """Whether the picture is frozen and since when; None if that is not known yet."""
-        before, self._grey = self._grey, grey.tobytes()
-        has_changed = before is not None and _has_changed(before, self._grey)
+        before, self._grey = self._grey, grey
+        has_changed = before is not None and _has_changed(before, grey)
         if has_changed:
             self._key_frames, self._has_match, self._misses = [], False, 0
         # Later pictures of a GOP may repeat its key frame, whatever the sensor gives.
@@ -99,34 +99,20 @@ class FrozenPictureCheck:
 
 
 def _compare(new: PixelBlocks, earlier: Iterable[PixelBlocks]) -> tuple[int, list[int]]:
-    """`count_equal` for the earlier pictures of the same size; without any, no block is equal."""
+    """Count the textured blocks of `new`, and how many of them are equal in each earlier picture.
+
+    Pictures of another size are left out. Without an earlier picture, the second result is `[0]`.
+    """
+    contrasts = np.frombuffer(new.contrasts, np.uint8)
+    textured = contrasts >= max(_MIN_CONTRAST, int(contrasts.sum()) // contrasts.size)
     comparable = b"".join([each.digests for each in earlier if each.size == new.size])
-    count = MEASURES.count_equal if MEASURES else count_equal
-    textured, equal = count(new.digests, new.contrasts, comparable, _MIN_CONTRAST)
-    return textured, equal or [0]
+    digests = np.frombuffer(comparable, np.uint64).reshape(-1, contrasts.size)
+    equal = (digests == np.frombuffer(new.digests, np.uint64)) & textured
+    return int(np.count_nonzero(textured)), equal.sum(axis=1).tolist() or [0]
 
 
-def count_equal(
-    digests: bytes, contrasts: bytes, earlier: bytes, min_contrast: int, /
-) -> tuple[int, list[int]]:
-    """The number of blocks with texture, and how many of them each earlier picture has, too."""
-    levels = np.frombuffer(contrasts, np.uint8)
-    textured = levels >= max(min_contrast, int(levels.sum()) // levels.size)
-    pictures = np.frombuffer(earlier, np.uint64).reshape(-1, levels.size)
-    equal = (pictures == np.frombuffer(digests, np.uint64)) & textured
-    return int(np.count_nonzero(textured)), equal.sum(axis=1).tolist()
-
-
-def _has_changed(before: bytes, now: bytes) -> bool:
+def _has_changed(before: Grey, now: Grey) -> bool:
     """Whether more has changed than a clock at the top or the bottom."""
-    count = MEASURES.count_changed if MEASURES else count_changed
-    inside, in_all = count(before, now, _VISIBLE_STEP)
-    return bool(inside > _MAX_CHANGED_CELLS or in_all > _MAX_OVERLAY_CELLS)
-
-
-def count_changed(before: bytes, now: bytes, step: int, /) -> tuple[int, int]:
-    """The cells that differ by `step` or more: without the rows of overlays, and in all."""
-    one, other = (np.frombuffer(each, np.uint8).reshape(-1, WIDTH) for each in (before, now))
-    changed = np.maximum(one, other) - np.minimum(one, other) >= step
-    inside = changed[OVERLAY_ROWS:-OVERLAY_ROWS]
-    return int(np.count_nonzero(inside)), int(np.count_nonzero(changed))
+    changed = np.maximum(before, now) - np.minimum(before, now) >= _VISIBLE_STEP
+    inner_count = np.count_nonzero(changed[OVERLAY_ROWS:-OVERLAY_ROWS])
+    return bool(inner_count > _MAX_CHANGED_CELLS or np.count_nonzero(changed) > _MAX_OVERLAY_CELLS)

@@ -7,7 +7,6 @@ little, and its sharpness. A dark picture that still shows the usual edges is a 
 from kilocam.analysis.detection.motion.motion_detection import Grey
 from kilocam.analysis.detection.pixel_blocks import PixelBlocks
 from kilocam.analysis.health.features import (
-    MEASURES,
     Edges,
     SceneFeatures,
     compare_edges,
@@ -40,9 +39,9 @@ _TEXTS: dict[FaultLabel, str] = {
 _DARK = 25.0
 """Grey levels. A blank picture below it is black, above it covered."""
 _BLANK_DETAIL, _BLANK_DETAIL_SHARE = 2.5, 0.025
-"""A blank picture has less detail than this, in grey levels or as a share of its brightness ..."""
+"""A picture is blank with less detail than this, in grey levels or as a share of its brightness."""
 _LOST_DETAIL = 0.15
-"""... or than this share of the usual detail, after correction for the brightness."""
+"""A picture is also blank with less than this share of the usual detail, in the same light."""
 _RECOGNISED = 0.17
 """Likeness of edges. That of unrelated views is 0 with a deviation of about 0.04."""
 _BLURRED, _SHARP = 0.55, 0.75
@@ -207,8 +206,7 @@ class PictureCheck:
         self, usual: SceneView, scene: SceneFeatures, blocks: PixelBlocks, rate: float
     ) -> bool:
         """Whether the picture is blurred. Fog and dusk lower the spread as much as the contrast."""
-        measure = MEASURES.strongest_contrast if MEASURES else strongest_contrast
-        sharpness: float = measure(blocks.contrasts) / max(scene.spread, 1.0)
+        sharpness = strongest_contrast(blocks.contrasts) / max(scene.spread, 1.0)
         was_blurred = self._shows("out_of_focus")
         if "out_of_focus" not in self._seen and "out_of_focus" in self.verdicts:  # after a pause
             was_blurred = self.verdicts["out_of_focus"].is_present

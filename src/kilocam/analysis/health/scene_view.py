@@ -7,13 +7,7 @@ from functools import cache
 import numpy as np
 
 from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH
-from kilocam.analysis.health.features import (
-    MEASURES,
-    Edges,
-    SceneFeatures,
-    blend_edges,
-    measure_scene,
-)
+from kilocam.analysis.health.features import Edges, SceneFeatures, blend_edges, measure_scene
 from kilocam.core.units import SECOND_US
 
 ALIKE = 0.5
@@ -36,7 +30,7 @@ class SceneView:
     detail: float
     since_us: int
     likeness: float = 1.0
-    """Of its pictures. It stays low for a camera that patrols or is carried around."""
+    """Mean likeness of new pictures to the view. It stays low for a camera that patrols."""
     sharpness: float = 0.0
     size: tuple[int, ...] = ()
 
@@ -51,8 +45,7 @@ class SceneView:
 
     def learn(self, scene: SceneFeatures, likeness: float, rate: float) -> None:
         """Add a picture with a weight."""
-        blend = MEASURES.blend_edges if MEASURES else blend_edges
-        self.edges = blend(self.edges, scene.edges, rate)
+        self.edges = blend_edges(self.edges, scene.edges, rate)
         self.brightness += rate * (scene.brightness - self.brightness)
         self.spread += rate * (scene.spread - self.spread)
         self.detail += rate * (scene.detail - self.detail)
@@ -72,21 +65,21 @@ def pack_view(view: SceneView, blurred_since_us: int) -> bytes:
     measures = view.brightness, view.spread, view.detail, view.likeness, view.sharpness
     size = view.size or (0, 0)
     header = _HEADER.pack(_VERSION, view.since_us, blurred_since_us, *measures, *size)
-    return header + np.frombuffer(view.edges, np.float32).astype("<f2").tobytes()
+    return header + view.edges.astype("<f2").tobytes()
 
 
 def unpack_view(packed: bytes) -> tuple[SceneView, int] | None:
     """The arguments of `pack_view`; None for other bytes."""
-    if len(packed) != _HEADER.size + _edge_bytes() // 2 or packed[0] != _VERSION:
+    if len(packed) != _HEADER.size + 2 * _edge_count() or packed[0] != _VERSION:
         return None
     _, since_us, blurred_since_us, *measures, rows, columns = _HEADER.unpack_from(packed)
     brightness, spread, detail, likeness, sharpness = measures
-    edges = np.frombuffer(packed, "<f2", offset=_HEADER.size).astype(np.float32).tobytes()
+    edges = np.frombuffer(packed, "<f2", offset=_HEADER.size).astype(np.float32)
     size = (rows, columns) if rows else ()
     view = SceneView(edges, brightness, spread, detail, since_us, likeness, sharpness, size)
     return view, blurred_since_us
 
 
 @cache
-def _edge_bytes() -> int:
+def _edge_count() -> int:
     return len(measure_scene(np.zeros((HEIGHT, WIDTH), np.uint8)).edges)

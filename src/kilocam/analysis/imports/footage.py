@@ -109,8 +109,8 @@ class ImportedFootage:
             yield current.ended(end_us)
 
     def key_frame(self, at_us: int) -> Picture:
-        """The brightness of a key frame; raises `FootageError`."""
-        return picture_at(self._reader.luma_first, self.key_pieces(at_us), at_us, str(self._key))
+        """Decode the key frame at a time; raises `FootageError`."""
+        return picture_at(self._reader, self.key_pieces(at_us), at_us, str(self._key))
 
     def marks(self) -> Iterator[tuple[int, Grey]]:
         """Times between the key frames, and how strongly each cell changes then."""

@@ -40,7 +40,6 @@ from kilocam.media.codecs.h264_transcoder import (
     transcoded_format,
 )
 from kilocam.media.codecs.image_decoder import decode_image
-from kilocam.media.codecs.luma import decode_luma
 from kilocam.media.codecs.media_file import (
     VIDEO_CLOCK,
     FileSample,
@@ -160,7 +159,6 @@ __all__ = [
     "decode_all",
     "decode_audio_file",
     "decode_image",
-    "decode_luma",
     "decode_pictures",
     "decode_until",
     "describe_video_file",

@@ -60,7 +60,6 @@ def h264_format(parameter_sets: tuple[bytes, ...]) -> H264Format | None:
         width=sps.width,
         height=sps.height,
         sar=sps.vui.sar or (1, 1),
-        full_range=sps.vui.full_range,
     )
 
 

@@ -21,11 +21,6 @@ def upright_size(size: tuple[int, int], rotation: int) -> tuple[int, int]:
     return (size[1], size[0]) if rotation % 180 else size
 
 
-def rotate_plane(plane: NDArray[np.uint8], rotation: int) -> NDArray[np.uint8]:
-    """Turn height x width values."""
-    return np.ascontiguousarray(np.rot90(plane, -rotation // 90)) if rotation else plane
-
-
 def rotate(frame: VideoFrame, rotation: int) -> VideoFrame:
     """Turn a picture."""
     if not rotation:

@@ -1,7 +1,7 @@
 """Types for media: tracks, formats and samples."""
 
 import struct
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import ClassVar
 
 from kilocam.media.codecs.rotation import upright_size
@@ -40,8 +40,6 @@ class H264Format(PictureFormat):
     """H.264; `config` is the payload of `avcC` (ISO 14496-15 section 5.3.3.1)."""
 
     decoder = "h264"
-    full_range: bool = field(default=False, compare=False)
-    """Brightness uses all values, and not 16 to 235; `config` says the same."""
 
     @property
     def codec(self) -> str:

@@ -17,14 +17,13 @@ from av.packet import Packet
 from av.stream import Stream
 from av.video.codeccontext import VideoCodecContext
 from av.video.frame import VideoFrame
-from av.video.reformatter import ColorRange, Colorspace, VideoReformatter
+from av.video.reformatter import Colorspace, VideoReformatter
 from numpy.typing import NDArray
 
 from kilocam.media.codecs.codec_config import MAX_JPEG_PIXELS
 from kilocam.media.codecs.deinterlace import deinterlace
 from kilocam.media.codecs.errors import DecodeError
 from kilocam.media.codecs.fisheye import dewarp
-from kilocam.media.codecs.grey import COMPILED, reduce_luma
 from kilocam.media.codecs.rotation import YUV420_FORMATS, plane_pixels, rotate, upright_size
 from kilocam.media.codecs.samples import H265Format, JpegFormat, PictureFormat, Sample
 from kilocam.media.codecs.tone_mapping import is_hdr, tone_map
@@ -44,10 +43,10 @@ _DECODERS = 4
 
 
 class _Scalers(threading.local):
-    """Scalers of a thread by pixel format; creating one takes longer than using it."""
+    """The scalers of one thread, by source and target format; setting one up takes time."""
 
     def __init__(self) -> None:
-        self.by_format = defaultdict[str, VideoReformatter](VideoReformatter)
+        self.by_formats = defaultdict[tuple[str, str], VideoReformatter](VideoReformatter)
 
 
 _scalers = _Scalers()
@@ -94,20 +93,15 @@ class DecodedPicture:
         return _pixels(self._in_colour(size), "rgb24", *size)
 
     def grey(self, width: int, height: int) -> Pixels:
-        """Height x width, scaled by averaging, for motion detection."""
-        frame = self._frame
-        # FFmpeg's scaler is slower than the compiled code, but faster than numpy.
-        if COMPILED is None or frame.format.name not in YUV420_FORMATS:
-            return _pixels(frame, "gray", width, height)
-        full_range = frame.color_range == ColorRange.JPEG or frame.format.name == "yuvj420p"
-        return reduce_luma(self.luma(), width, height, full_range=full_range)
+        """Height x width means of the brightness, from 0 for black to 255 for white."""
+        return _pixels(self._frame, "gray", width, height)
 
     def luma(self) -> Pixels:
         """The brightness of each coded pixel; for the usual formats without a copy."""
         frame = self._frame
         form = frame.format
         if form.name not in YUV420_FORMATS and (not form.is_planar or form.components[0].bits != 8):
-            frame = _scalers.by_format["luma"].reformat(frame, format="gray")
+            frame = _scalers.by_formats[form.name, "luma"].reformat(frame, format="gray")
         return plane_pixels(frame.planes[0])
 
     def jpeg(
@@ -137,9 +131,14 @@ class DecodedPicture:
         return self.rgb(wide, high)[rows, int(x * wide) : math.ceil((x + across) * wide)]
 
 
+def shrink_plane(plane: Pixels, width: int, height: int) -> Pixels:
+    """Scale rows x columns values to height x width; each result is the mean of its area."""
+    return _pixels(VideoFrame.from_numpy_buffer(plane, format="gray"), "gray", width, height)
+
+
 def _pixels(frame: VideoFrame, form: str, width: int, height: int) -> Pixels:
     # More threads would have to be woken for each picture, and started for each size.
-    scaler = _scalers.by_format[form]
+    scaler = _scalers.by_formats[frame.format.name, form]
     scaled = scaler.reformat(frame, width, height, form, interpolation="AREA", threads=1)
     return np.asarray(scaled.to_ndarray(), dtype=np.uint8)
 

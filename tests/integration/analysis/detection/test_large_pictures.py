@@ -81,5 +81,5 @@ def test_large_key_frames_go_to_the_device_and_to_software_if_it_fails(camera, m
     in_software = next(reader(footage, T0)).grey(96, 54)
     for device in ("good", "broken"):
         reader.use_devices((("h264", device), ("hevc", device)))
-        assert np.array_equal(next(reader.luma_first(footage, T0)).grey(96, 54), in_software)
+        assert np.array_equal(next(reader(footage, T0)).grey(96, 54), in_software)
     assert opened == ["good", "broken"]

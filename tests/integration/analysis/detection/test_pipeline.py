@@ -173,31 +173,6 @@ def test_still_scene_skips_object_detection(analyser: WindowAnalyser, still: Rec
     assert "detector" not in outcome.stages
 
 
-def test_brightness_is_enough_until_something_changes(
-    detector: SsdliteDetector, still: Recording, busy: Recording
-) -> None:
-    reader, quiet_windows = PictureReader(deblocking=False), []
-
-    def quiet_pictures(footage, from_us):
-        quiet_windows.append(round((from_us - T0) / S))
-        return reader.luma_first(footage, from_us)
-
-    def findings(analyser: WindowAnalyser) -> list[object]:
-        state, found = None, []
-        for camera, second in ((still, 0), (still, 2), (busy, 4), (busy, 6)):
-            outcome = analyser.analyse(
-                dataclasses.replace(_task(camera, second, state), key=busy.key)
-            )
-            state = outcome.state
-            found.append((outcome.findings.objects, state.background, outcome.blocks))
-        assert _people(outcome.findings.objects)
-        return found
-
-    thrifty = WindowAnalyser(detector, reader, quiet_pictures=quiet_pictures)
-    assert findings(thrifty) == findings(WindowAnalyser(detector, reader))
-    assert quiet_windows == [2, 4]
-
-
 @pytest.mark.parametrize("scene", ["still", "busy"])
 def test_audit_runs_object_detection_on_the_whole_window(
     analyser: WindowAnalyser, scene: str, request: pytest.FixtureRequest

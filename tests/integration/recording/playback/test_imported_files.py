@@ -188,10 +188,9 @@ def test_rotated_file_is_upright_everywhere(sample, tmp_path, name):
     assert looks_like(greys(imported.play(WITH_H265))[0], upright)
     fast = timelapse(imported.library, imported.range, 1)
     assert looks_like(greys(imported.write(fast.chunks))[0], upright)
-    for read in (PictureReader(), PictureReader().luma_first):
-        first, *_, last = read(imported.pieces, T0)
-        assert (first.width, first.height) == (last.width, last.height) == size
-        assert looks_like(first.grey(*size), upright)
+    first, *_, last = PictureReader()(imported.pieces, T0)
+    assert (first.width, first.height) == (last.width, last.height) == size
+    assert looks_like(first.grey(*size), upright)
 
 
 def test_mask_covers_the_upright_picture(sample, tmp_path):

@@ -1,29 +1,37 @@
-"""Vectors of two bits for each number, with and without the compiled module."""
+"""Vectors of two bits for each number estimate products."""
 
 import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kilocam.events.visual_search.embeddings import coded_vectors
-from kilocam.events.visual_search.embeddings.coded_vectors import COMPILED, CodedVectors
-
-needs_compiled = pytest.mark.skipif(COMPILED is None, reason="the module is not compiled")
+from kilocam.events.visual_search.embeddings.coded_vectors import CodedVectors
 
 
-@needs_compiled
-@given(st.integers(1, 4100), st.integers(1, 30), st.integers(0, 999), st.sampled_from([0, 1, -1]))
-def test_compiled_products_equal_those_of_python(length, count, seed, sign) -> None:
+@given(st.integers(1, 4100), st.integers(1, 30), st.integers(0, 999))
+def test_estimate_does_not_depend_on_the_other_rows(length, count, seed) -> None:
     random = np.random.default_rng(seed)
-    vectors = random.normal(size=(count, length)).astype("f")
+    coded = CodedVectors(random.normal(size=(count, length)).astype("f"))
     vector = random.normal(size=length).astype("f")
-    if sign:  # all codes of a row and all weights are the largest
-        vectors[:], vectors[0], vector[:] = 0, 1, sign
-    coded, rows = CodedVectors(vectors), random.permutation(count)
-    compiled = coded.products(vector, rows)
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(coded_vectors, "COMPILED", None)
-        assert coded.products(vector, rows).tolist() == compiled.tolist()
+    rows = random.permutation(count)[: random.integers(1, count + 1)]
+    of_all = coded.products(vector, np.arange(count))
+    assert coded.products(vector, rows).tolist() == of_all[rows].tolist()
+
+
+@pytest.mark.parametrize("sign", [1, -1])
+def test_largest_codes_and_weights_do_not_overflow(sign: int) -> None:
+    vectors = np.zeros((5, 4100), "f")
+    vectors[0] = 1  # the mean is 0.2 and the deviation 0.4, so its codes stand for 0.8
+    estimates = CodedVectors(vectors).products(np.full(4100, sign, "f"), np.arange(2))
+    assert estimates == pytest.approx([sign * 0.8 * 4100, 0], abs=0.01)
+
+
+def test_one_large_weight_does_not_round_the_others_away() -> None:
+    random = np.random.default_rng(2)
+    vectors, vector = random.normal(size=(500, 768)).astype("f"), random.normal(size=768)
+    vector[0] = 20
+    estimates = CodedVectors(vectors).products(vector.astype("f"), np.arange(500))
+    assert (estimates - vectors @ vector).std() < 0.4 * (vectors @ vector).std()
 
 
 @pytest.mark.parametrize("length", [100, 768])
@@ -39,12 +47,3 @@ def test_estimates_follow_the_products_beside_a_large_common_part(length: int) -
 def test_single_vector_is_exact() -> None:
     coded = CodedVectors(np.array([[0.6, 0.8]], "f"))
     assert coded.products(np.array([1, 2], "f"), np.arange(1)) == pytest.approx([2.2])
-
-
-@needs_compiled
-def test_compiled_module_reads_nothing_beyond_its_input() -> None:
-    with pytest.raises(IndexError):
-        COMPILED.multiply_codes(bytes(31), bytes(128), np.uint32(1).tobytes())
-    for weights in (b"", bytes(130)):
-        with pytest.raises(ValueError, match="wrong size"):
-            COMPILED.multiply_codes(bytes(32), weights, bytes(4))

@@ -47,7 +47,7 @@ def test_dim_or_noisy_pictures_get_key_frames():
     assert not dim.replaces_key_frame(1012 * S)
     noisy = check(SETTLED, residual(sigma=2.5))
     assert not noisy.replaces_key_frame(1006 * S)
-    assert not noisy.has_shown_motion
+    assert not SETTLED.find_marks(residual(sigma=2.5)).show_motion
 
 
 def test_key_frames_come_at_doubling_intervals_up_to_a_minute():

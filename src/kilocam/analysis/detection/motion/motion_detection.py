@@ -17,16 +17,15 @@ from numpy.typing import NDArray
 
 from kilocam.analysis.detection.motion.tolerance import NO_TOLERANCE, Tolerance
 from kilocam.analysis.pictures import box_slices
-from kilocam.core.compiled import load_compiled
 from kilocam.core.types.geometry import Box
 
 WIDTH, HEIGHT = 96, 54
 LEARN_US = 30_000_000
-"""Time constant of the background in unchanged cells ..."""
+"""Time constant of the background in unchanged cells."""
 ABSORB_US = 180_000_000
-"""... and in changed cells: a parked car becomes background in minutes."""
+"""Time constant of the background in changed cells: a parked car becomes background in minutes."""
 MAX_CHANGED_US = 6_000_000
-"""A change counts as so old at most, also if the last key frame was decoded a minute ago."""
+"""Most time that one picture adds to the learning of a changed cell, even after a long pause."""
 NOISE_FLOOR = 1.5
 """Grey levels; the codec's quantisation changes a cell by this much."""
 SIGMAS = 4.0
@@ -39,7 +38,6 @@ NEW_SCENE = 0.6
 """If a larger share differs, the camera has turned or switched to infra-red. The background is then
 replaced."""
 _FIXED = np.float32(256)
-PIXEL_LOOPS = load_compiled("kilocam.analysis.detection._pixel_loops").module
 
 Grey = NDArray[np.uint8]
 Cells = NDArray[np.float32]
@@ -74,7 +72,7 @@ class Background(NamedTuple):
     """Mean and noise of each cell as 8.8 fixed point: 2 x `HEIGHT` x `WIDTH` values of 16 bits."""
     recent: RecentMotion | None = None
     explained: Tolerance = NO_TOLERANCE
-    """How far leaves and water have differed from it (`explained_motion.py`)."""
+    """How far leaves and water have differed from the background (`explained_motion.py`)."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -105,58 +103,57 @@ def detect_motion(
     if background is None:
         return NO_CHANGE, _new_background(grey, at_us)
     elapsed = at_us - background.at_us
-    compare = PIXEL_LOOPS.compare_cells if PIXEL_LOOPS else compare_cells
-    changed, cells = compare(background.cells, grey.tobytes(), *_learning_rates(max(0, elapsed)))
-    mask = np.frombuffer(changed, np.bool_).reshape(HEIGHT, WIDTH)
-    count = changed.count(1)
+    now, mean, noise = as_floats(background.cells, grey)
+    fitted = fit_light(mean, now)
+    step = now - fitted
+    mask = without_speckles(np.abs(step) > np.maximum(SIGMAS * noise, MIN_STEP))
+    count = int(np.count_nonzero(mask))
     share = count / mask.size
     if share > NEW_SCENE:
         return WHOLE_SCENE_CHANGED, _new_background(grey, max(at_us, background.at_us))
     box = _bounding_box(mask) if count else None
     change = SceneChange(changed=count >= MIN_CELLS, share=share, box=box, changed_cells=mask)
-    return change, Background(at_us, cells) if elapsed > 0 else background
-
-
-def compare_cells(
-    cells: bytes, grey: bytes, slow_rate: float, normal_rate: float, /
-) -> tuple[bytes, bytes]:
-    """The changed cells of a picture, a byte for each, and the next cells of the background.
-
-    This is the reference for `_pixel_loops.c`.
-    """
-    picture = np.frombuffer(grey, np.uint8).reshape(HEIGHT, WIDTH)
-    now, mean, noise = as_floats(cells, picture)
-    fitted = fit_light(mean, now)
-    step = now - fitted
-    deviation = np.abs(step)
-    mask = without_speckles(deviation > np.maximum(SIGMAS * noise, MIN_STEP))
-    slow, normal = np.float32(slow_rate), np.float32(normal_rate)
-    next_mean = fitted + np.where(mask, slow, normal) * step
-    next_noise = noise + np.where(mask, np.float32(0), normal) * (deviation - noise)
-    return mask.tobytes(), pack_cells(next_mean, next_noise)
+    if elapsed <= 0:
+        return change, background
+    cells = _learn_cells(fitted, step, noise, elapsed, slow=mask, changed=mask)
+    return change, Background(at_us, cells)
 
 
 def absorb_change(
     background: Background, grey: Grey, at_us: int, differs: Mask, objects: Iterable[Box]
 ) -> Background:
-    """Learn changed cells as the new scene, except under `objects`.
+    """Learn the changed cells (`differs`) at the normal speed, except under `objects`.
 
-    Their noise stays as it was.
+    Changed cells keep their noise.
     """
     elapsed = at_us - background.at_us
     if elapsed <= 0:
         return background
     now, mean, noise = as_floats(background.cells, grey)
-    if PIXEL_LOOPS:
-        compiled = PIXEL_LOOPS.fit_light(background.cells, grey.tobytes())
-        fitted = np.frombuffer(compiled, np.float32).reshape(HEIGHT, WIDTH)
-    else:
-        fitted = fit_light(mean, now)
+    fitted = fit_light(mean, now)
     object_cells = differs & cells_under(objects)
-    slow_rate, normal_rate = map(np.float32, _learning_rates(elapsed))
-    next_mean = fitted + np.where(object_cells, slow_rate, normal_rate) * (now - fitted)
-    next_noise = np.where(differs, noise, noise + normal_rate * (np.abs(now - fitted) - noise))
-    return Background(at_us, pack_cells(next_mean, next_noise))
+    cells = _learn_cells(fitted, now - fitted, noise, elapsed, slow=object_cells, changed=differs)
+    return Background(at_us, cells)
+
+
+def _learn_cells(
+    fitted: Cells, step: Cells, noise: Cells, elapsed_us: int, *, slow: Mask, changed: Mask
+) -> bytes:
+    """Move the background towards a picture, and return its packed cells.
+
+    Args:
+        fitted: the background in the light of the picture.
+        step: the picture minus `fitted`.
+        noise: the noise of the background.
+        elapsed_us: time since the background last learnt.
+        slow: cells that learn with `ABSORB_US` instead of `LEARN_US`.
+        changed: cells that keep their noise.
+    """
+    slow_rate = np.float32(1 - math.exp(-min(elapsed_us, MAX_CHANGED_US) / ABSORB_US))
+    rate = np.float32(1 - math.exp(-elapsed_us / LEARN_US))
+    next_mean = fitted + np.where(slow, slow_rate, rate) * step
+    next_noise = np.where(changed, noise, noise + rate * (np.abs(step) - noise))
+    return pack_cells(next_mean, next_noise)
 
 
 def background_picture(background: Background) -> Grey:
@@ -165,14 +162,8 @@ def background_picture(background: Background) -> Grey:
     return (mean >> 8).astype(np.uint8)
 
 
-def _learning_rates(elapsed: int) -> tuple[float, float]:
-    """Share of a difference that is learnt in a time: in changed cells, and in others."""
-    changed_us = min(elapsed, MAX_CHANGED_US)
-    return 1 - math.exp(-changed_us / ABSORB_US), 1 - math.exp(-elapsed / LEARN_US)
-
-
 def as_floats(cells: bytes, grey: Grey) -> tuple[Cells, Cells, Cells]:
-    """Picture, background and noise."""
+    """The picture, and the mean and the noise of a background's `cells`, in grey levels."""
     now = grey.astype(np.float32)
     stored = np.frombuffer(cells, np.uint16).reshape(2, HEIGHT, WIDTH)
     mean, noise = stored.astype(np.float32) / _FIXED
@@ -199,7 +190,7 @@ def _new_background(grey: Grey, at_us: int) -> Background:
 
 
 def pack_cells(mean: Cells, noise: Cells) -> bytes:
-    """The cells of a background."""
+    """Pack mean and noise as `Background.cells`."""
     cells = np.stack((mean, np.maximum(noise, NOISE_FLOOR)))
     scaled: Cells = np.clip(cells * _FIXED + np.float32(0.5), 0, 65535)
     return scaled.astype(np.uint16).tobytes()
@@ -253,11 +244,11 @@ def _bounding_box(mask: Mask) -> Box:
 
 
 def cosine(one: Cells, other: Cells) -> float:
-    """Of the angle between the values of two pictures; 0 if one of them is all zeros."""
+    """Cosine similarity of two pictures; 0 if one of them is all zeros."""
     size = float(np.sqrt(np.vdot(one, one) * np.vdot(other, other)))
     return float(np.vdot(one, other)) / size if size else 0.0
 
 
 def correlation(one: Cells, other: Cells) -> float:
-    """Of the same cells in two pictures; 0 if one of them is plain."""
+    """Pearson correlation of two pictures; 0 if one of them has a single grey level."""
     return cosine(one - one.mean(), other - other.mean())

@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Grey
 from kilocam.analysis.detection.motion.tolerance import NO_TOLERANCE, Tolerance
 from kilocam.analysis.pictures import Picture
-from kilocam.media.codecs.grey import reduce_luma
+from kilocam.media.codecs.video_decoder import shrink_plane
 
 MIN_PIXELS = 1280 * 720
 """Smaller key frames cost hardly more than the check."""
@@ -94,11 +94,6 @@ class ResidualCheck:
         self._find_marks = find_marks
         self._marks: Marks | None = None
 
-    @property
-    def has_shown_motion(self) -> bool:
-        """Whether the residual was decoded, and showed motion."""
-        return self._marks is not None and self._marks.show_motion
-
     def replaces_key_frame(self, at_us: int) -> bool:
         """Whether the residual is trusted, no key frame is due, and nothing moves."""
         state = self.state
@@ -156,4 +151,4 @@ def mark_strengths(residual: NDArray[np.uint8]) -> Grey:
     right = np.ascontiguousarray(residual[::4, 2::4])
     steps = np.maximum(left, right) - np.minimum(left, right)
     scaled = np.minimum(steps, 255 // _GAIN) * np.uint8(_GAIN)
-    return reduce_luma(scaled, WIDTH, HEIGHT, full_range=True)
+    return shrink_plane(scaled, WIDTH, HEIGHT)
