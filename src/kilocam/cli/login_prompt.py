@@ -7,6 +7,7 @@ from typing import Any
 import click
 
 from kilocam.core import ConfigError
+from kilocam.core.files import NotUtf8, decode_text
 
 user_option: Callable[[Any], Any] = click.option(
     "--user",
@@ -37,11 +38,11 @@ def prompt_url(given: str, what: str) -> str:
     if sys.stdin.isatty():
         return str(click.prompt(f"{what} (is not shown)", hide_input=True, err=True)).strip()
     try:
-        line = sys.stdin.readline().removeprefix("\ufeff").strip()  # byte order mark of Notepad
-    except UnicodeDecodeError:  # PowerShell writes UTF-16
-        line = "\0"
+        line = decode_text(sys.stdin.buffer.readline()).strip()
+    except NotUtf8 as error:
+        raise ConfigError(f"the {what} on standard input: {error}") from None
     if not line:
         raise ConfigError(f"standard input is empty; write the {what} there, on its own line")
     if not line.isprintable():  # the text itself may be secret
-        raise ConfigError(f"the {what} on standard input is not UTF-8: save its file as UTF-8")
+        raise ConfigError(f"the {what} on standard input has a control character: remove it")
     return line

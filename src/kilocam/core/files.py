@@ -2,6 +2,7 @@
 
 import errno
 import fcntl
+import io
 import os
 import threading
 from collections.abc import Iterator
@@ -13,6 +14,15 @@ _NO_DIRECTORY_SYNC = frozenset(
     (errno.EINVAL, errno.EOPNOTSUPP, errno.ENOSYS, errno.ENOTTY, errno.EBADF)
 )
 """The answers of file systems that have no such call, such as some SMB and FUSE mounts."""
+
+
+class NotUtf8(ValueError):
+    """A text file is not UTF-8. The message says how to save it so."""
+
+    def __init__(self) -> None:
+        super().__init__(
+            'the file is not UTF-8 text: save it as "UTF-8", or in a spreadsheet as "CSV UTF-8"'
+        )
 
 
 def write_atomic(
@@ -79,6 +89,23 @@ def file_lock(lock: Path) -> Iterator[None]:
     with os.fdopen(os.open(lock, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600), "rb") as file:
         fcntl.flock(file, fcntl.LOCK_EX)
         yield
+
+
+def decode_text(data: bytes) -> str:
+    """The text of a file that a user hands in: UTF-8, with or without a byte order mark.
+
+    Lines end in a line feed, whichever system has written them.
+
+    Raises:
+        NotUtf8: the file has another encoding, or is no text.
+    """
+    try:
+        text = io.TextIOWrapper(io.BytesIO(data), encoding="utf-8-sig").read()
+    except UnicodeDecodeError:
+        raise NotUtf8 from None
+    if "\0" in text:  # valid UTF-8, but no text has it
+        raise NotUtf8
+    return text
 
 
 def read_text_or_empty(path: Path) -> str:

@@ -4,11 +4,9 @@ import csv
 import io
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from typing import NamedTuple
 
-from kilocam.core.settings.file import decode_text
+from kilocam.core.files import NotUtf8, decode_text
 from kilocam.core.types.camera_options import CameraOptions
-from kilocam.fleet.code_page import is_western
 from kilocam.fleet.errors import InvalidField
 
 COLUMNS = (
@@ -37,23 +35,14 @@ _OTHER_HEADERS = {
 }
 """Headers of other programs: in lower case, without spaces, signs and a word for the camera."""
 _CAMERA_WORD = re.compile("^(camera|kamera|cam|device)")
-NAME_COLUMNS = ("name", "groups", "labels")
 _TOTALS = re.compile(r"(grand |sub)?totals?:?|(gesamt|summe|sum|gesamtergebnis):?", re.IGNORECASE)
-_SAVE_AS_UTF8 = "save it as CSV UTF-8"
 _MAX_TITLE_LINES = 20
 _FORMULA = re.compile(r"'*[=+\-@]")
 """A spreadsheet would calculate such a cell, unless an apostrophe precedes it."""
 
 
-class CsvCameras(NamedTuple):
-    """The rows of a file by their line number.
-
-    Attributes:
-        is_unicode: the file is UTF-8, or has a byte order mark. Others are read as Windows-1252.
-    """
-
-    rows: dict[int, dict[str, str]]
-    is_unicode: bool
+type CsvCameras = dict[int, dict[str, str]]
+"""The rows of a file by their line number; a row has its cells by the name of the column."""
 
 
 def write_camera_csv(rows: Iterable[Mapping[str, str]]) -> bytes:
@@ -74,8 +63,7 @@ def read_camera_csv(data: bytes) -> CsvCameras:
     Raises:
         InvalidField: the file is no such list.
     """
-    text, is_unicode = decode_csv(data)
-    lines = io.StringIO(text).readlines()
+    lines = read_csv_lines(data)
     try:
         start, delimiter, columns = _find_header(lines)
         reader = csv.reader(lines[start:], delimiter=delimiter, skipinitialspace=True)
@@ -98,39 +86,25 @@ def read_camera_csv(data: bytes) -> CsvCameras:
         }
         for line, cells in rows.items()
     }
-    if not is_unicode:
-        _check_code_page(named)
     # A spreadsheet's row of sums has no address, in a list that has this column.
     if named and (
         named[max(named)].get("url") == ""
         and bool(_TOTALS.fullmatch(next(iter(named[max(named)].values()))))
     ):
         del named[max(named)]
-    return CsvCameras(named, is_unicode)
+    return named
 
 
-def _check_code_page(rows: Mapping[int, Mapping[str, str]]) -> None:
-    for line, row in rows.items():
-        for text in (row.get(column, "")[:1000] for column in NAME_COLUMNS):
-            if not is_western(text):
-                raise InvalidField(
-                    "file",
-                    f"its encoding is unknown, so line {line} would read {text[:40]!r}: "
-                    + _SAVE_AS_UTF8,
-                )
+def read_csv_lines(data: bytes) -> list[str]:
+    """The lines of an uploaded file.
 
-
-def decode_csv(data: bytes) -> tuple[str, bool]:
-    """The text, and whether the file is Unicode."""
-    if data.startswith((b"PK\3\4", b"\xd0\xcf\x11\xe0")):
-        raise InvalidField("file", "this is a workbook: save it as CSV in your spreadsheet")
+    Raises:
+        InvalidField: the file is not UTF-8.
+    """
     try:
-        try:
-            return decode_text(data), True
-        except ValueError:  # Excel's plain "CSV" in western Europe and America
-            return decode_text(data.decode("cp1252").encode()), False
-    except ValueError:
-        raise InvalidField("file", f"its encoding is unknown: {_SAVE_AS_UTF8}") from None
+        return io.StringIO(decode_text(data)).readlines()
+    except NotUtf8 as error:
+        raise InvalidField("file", str(error)) from None
 
 
 def _find_header(lines: Sequence[str]) -> tuple[int, str, list[str]]:

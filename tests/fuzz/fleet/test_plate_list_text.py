@@ -12,7 +12,7 @@ from kilocam.fleet import InvalidField
 TEXT = 'Cars\r\nHalter;Kennzeichen\r\n"Jörg; A";m-ab 12\r\n;;\r\nBo;K XY 77\r\n'
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
 @pytest.mark.parametrize(
     "text", [TEXT, "m-ab 12\tJörg; A\nK XY 77\tBo", '"Jörg; A",M AB 12\nBo,K XY 77']
 )
@@ -23,7 +23,7 @@ def test_forms_of_a_list_give_the_same_entries(text, encoding):
 def test_damaged_lists_are_read_or_refused():
     chance = random.Random(1)
     for _ in range(1000):
-        data = bytearray(TEXT.encode(chance.choice(["utf-8", "utf-16", "cp1252"])))
+        data = bytearray(TEXT.encode(chance.choice(["utf-8", "utf-8-sig"])))
         for _ in range(chance.randint(1, 4)):
             at = chance.randrange(len(data))
             data[at : at + chance.randrange(4)] = chance.randbytes(chance.randrange(4))

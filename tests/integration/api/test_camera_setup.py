@@ -77,9 +77,9 @@ async def test_declared_camera_takes_a_name_but_no_other_change(api):
 
 async def test_list_of_a_spreadsheet_is_imported_and_its_export_changes_nothing(api):
     results = {4: "added", 6: "added", 7: "refused", 8: "refused"}
-    for encoding in ("utf-8", "utf-8-sig", "utf-16"):
+    for encoding in ("utf-8", "utf-8-sig"):
         assert await import_list(api, LIST.encode(encoding), dry_run=True) == results
-    assert await import_list(api, LIST.encode("cp1252")) == results
+    assert await import_list(api, LIST.encode()) == results
     door = ok(await api.admin().get("/v1/cameras/tur-sud"))
     assert [door[each] for each in ("name", "groups", "keep", "weight")] == [
         "Tür Süd",

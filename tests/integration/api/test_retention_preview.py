@@ -41,4 +41,4 @@ async def test_dry_run_of_a_list_shows_the_new_retention_and_its_loss(api):
     assert "months or minutes" in yard["problem"]
     assert ok(await admin.get("/v1/cameras/gate"))["keep"] == LONG
     western = await admin.post("/v1/cameras.csv", content="id,name\ngate,Tür".encode("cp1252"))
-    assert (result["notes"], "Windows-1252: Tür" in ok(western)["notes"][0]) == ([], True)
+    assert (western.is_client_error, "CSV UTF-8" in western.json()["detail"]) == (True, True)

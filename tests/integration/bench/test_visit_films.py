@@ -59,7 +59,7 @@ def _shown_numbers(film: CutFilm, due_s: list[float]) -> tuple[list[int], list[f
     return [round(frame.to_ndarray(format="gray").mean() / 8) for frame in frames], starts_s
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
 def test_mp4_is_played_once_between_repeats_of_its_first_gop(folder, encoding) -> None:
     film = _cut(folder, {"file": "door.mp4", "name": "Tür", "visits": [WALK]}, encoding)
     empty = list(range(10))

@@ -19,7 +19,7 @@ NAMES = st.text(st.sampled_from("'=+-@\",; ") | st.characters(exclude_categories
 @given(st.lists(NAMES, max_size=5))
 def test_names_come_back_and_are_no_formulas(names):
     data = write_camera_csv({"id": "gate", "name": name} for name in names)
-    assert [row["name"] for row in read_camera_csv(data).rows.values()] == names
+    assert [row["name"] for row in read_camera_csv(data).values()] == names
     cells = [row["name"] for row in csv.DictReader(io.StringIO(data.decode("utf-8-sig")))]
     assert not any(cell.startswith(tuple("=+-@")) for cell in cells)
 

@@ -1,52 +1,29 @@
-"""Camera lists in other code pages, with other programs' headers, and with typed values."""
+"""Camera lists in several encodings, with other programs' headers, and with typed values."""
 
 import pytest
 
 from kilocam.fleet import InvalidField, InvalidFleetRequest, read_camera_csv
 from kilocam.fleet.csv_values import read_keep, read_number, read_switch
 
-WESTERN = (
-    "Küche|Tür Süd|Größe Halle|Straße|Büro Öffnung|Entrée|Arrière-cour|Hall d’entrée|Cœur|Où|"
-    "Salle à manger|Pièce 2|Île|Baño|Jardín|Almacén|Señal nº 3|1º piso|2ª planta|Estação|Portão|"
-    "Salões|Manhã|Città|Caffè|Perù|Køkken|Værksted|Gård|Ö|Søen|Pääovi|Tom’s room|Lager – Nord|"
-    "Tank 5 m³|Kamera 360°|„Hof“|« Quai »|Café €|Geïsoleerd|Inngangur suður|KÜCHE|ESTAÇÃO|Façade"
-)
-FOREIGN = {
-    "gbk": "门|大门|仓库|1号门|A区",
-    "big5": "大門|倉庫",
-    "euc-kr": "정문|창고",
-    "shift_jis": "玄関|駐車場",
-    "cp1251": "Двор|Цех 1|КПП|Cam Склад",
-    "koi8-r": "Двор",
-    "cp866": "Склад",
-    "cp1253": "Αυλή",
-    "cp1255": "שער",
-    "cp1256": "باب",
-    "cp874": "ประตู",
-    "cp1250": "Wejście|Główne|Garaż|Tył|Piętro|Gdańsk|Łazienka|Dvůr|Dveře|Přední|Počítač|"
-    "Előtér|Uşă|Poartă|Kuća|Księgowość",
-    "cp1254": "Giriş|Kapı|Mağaza",
-    "cp1257": "Įėjimas|Vārti|Sandėlis|Garāža",
-    "mac_roman": "Küche|Entrée|Gebäude|Höfe|Straße|Jardín|Café|Baño",
-    "cp850": "Küche|Entrée|Gebäude|Höfe",
-}
-
 
 def names_of(text: str, encoding: str) -> list[str]:
-    return [row["name"] for row in read_camera_csv(text.encode(encoding)).rows.values()]
+    return [row["name"] for row in read_camera_csv(text.encode(encoding)).values()]
 
 
-@pytest.mark.parametrize("name", WESTERN.split("|"))
-def test_western_names_are_read_as_windows_1252(name):
-    assert names_of(f"name;url;password\r\n{name};rtsp://a/1;§³x\r\n", "cp1252") == [name]
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
+@pytest.mark.parametrize("name", ["Tür Süd", "大门", "Двор", "Główne"])
+def test_utf8_is_read_with_and_without_a_byte_order_mark(name, encoding):
+    data = f"name;url\r\n{name};rtsp://a/1\r\n".encode(encoding)
+    assert read_camera_csv(data) == {2: {"name": name, "url": "rtsp://a/1"}}
 
 
 @pytest.mark.parametrize(
-    ("encoding", "name"), [(e, name) for e, names in FOREIGN.items() for name in names.split("|")]
+    ("encoding", "name"),
+    [("cp1252", "Tür"), ("gbk", "大门"), ("cp1251", "Двор"), ("utf-16", "A"), ("utf-16-le", "A")],
 )
-def test_other_code_pages_are_refused_with_the_remedy(encoding, name):
-    with pytest.raises(InvalidField, match="UTF-8"):
-        names_of(f"name;url\r\n{name};rtsp://a/1\r\n", encoding)
+def test_other_encodings_are_refused_with_the_remedy(encoding, name):
+    with pytest.raises(InvalidField, match="CSV UTF-8"):
+        read_camera_csv(f"name;url\r\n{name};rtsp://a/1\r\n".encode(encoding))
 
 
 @pytest.mark.parametrize(
@@ -60,15 +37,13 @@ def test_other_code_pages_are_refused_with_the_remedy(encoding, name):
 )
 def test_headers_of_other_programs_are_understood(header):
     row = "Gate,rtsp://a/1,me,3".replace(",", "|" if "|" in header else ",")
-    assert read_camera_csv(f"{header}\n{row}".encode()).rows == {
+    assert read_camera_csv(f"{header}\n{row}".encode()) == {
         2: {"name": "Gate", "url": "rtsp://a/1", "user": "me", "keep": "3"}
     }
 
 
 def test_own_headers_win_and_other_units_are_not_taken_for_days():
-    [row] = read_camera_csv(
-        b"RTSP URL,url,name,Camera ID,Retention (hours)\na,b,c,7,8"
-    ).rows.values()
+    [row] = read_camera_csv(b"RTSP URL,url,name,Camera ID,Retention (hours)\na,b,c,7,8").values()
     assert row == {
         "rtsp url": "a",
         "url": "b",

@@ -49,7 +49,7 @@ def periods(text, *columns, **choices):
         (f"{A};Banned for theft\n{B};Banned in May", {A: "Banned for theft", B: "Banned in May"}),
         ('="0123456";Al\n京A12345;Bo', {"0123456": "Al", "A12345": "Bo"}),
         ("А123ВС77\nAb 123", {"A123BC77": "", "AB 123": ""}),
-        ("MÜ-AB 12;Jörg".encode("cp1252"), {"MU AB 12": "Jörg"}),
+        ("MÜ-AB 12;Jörg", {"MU AB 12": "Jörg"}),
     ],
 )
 def test_plates_and_names_are_found(text, expected):
@@ -129,6 +129,7 @@ def test_blocked_and_expired_plates_are_left_out(text):
         ("Plate;Name\n1,2E+346;Al", "as text"),
         ("Plate\n12-Mar", "line 2"),
         ("Б123ГД77", "letter Б"),
+        ("MÜ-AB 12;Jörg".encode("cp1252"), "UTF-8"),
         ("А123ВС77".encode("cp1251"), "UTF-8"),
         ("ΙΚΥ-1234".encode("cp1253"), "UTF-8"),
         ("京A12345".encode("gbk"), "UTF-8"),

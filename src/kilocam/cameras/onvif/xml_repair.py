@@ -23,7 +23,12 @@ _USUAL_NAMESPACES = {
 }
 """The prefixes of the specifications' examples. zeep needs the right namespace."""
 _ENTITIES = {"amp": 38, "lt": 60, "gt": 62, "quot": 34, "apos": 39}
-_ENCODING = re.compile(rb"""<\?xml[^>]{0,60}encoding=["']((?:gb|big5|iso-|windows-)[\w-]*)""", re.I)
+_DECLARED_ENCODING = re.compile(
+    rb"""<\?xml[^>]{0,60}encoding=["']"""
+    rb"""(gb2312|gbk|gb18030|big5|iso-8859-(?:[1-9]|1[013-6])|windows-125[0-8])["']""",
+    re.IGNORECASE,
+)
+"""An XML document names its encoding. Cameras that name another than these send UTF-8."""
 _CONTROLS = re.compile("[\0-\x08\x0b\x0c\x0e-\x1f\ufffe\uffff]")
 _DECLARATION = re.compile(r"\A[^<]*(?:<\?xml[^>]*>)?")
 _AMPERSAND = re.compile(
@@ -36,17 +41,11 @@ _ROOT = re.compile(r"<([A-Za-z_][^\s<>/]*)([^>]*)")
 
 def repair_xml(content: bytes) -> bytes:
     """The same document in UTF-8, with each `&` escaped and each prefix declared."""
-    text = _DECLARATION.sub("", _CONTROLS.sub("", _decode(content)))
+    declared = _DECLARED_ENCODING.search(content[:200])
+    text = content.decode(declared[1].decode() if declared else "utf-8", errors="replace")
+    text = _DECLARATION.sub("", _CONTROLS.sub("", text))
     text = _AMPERSAND.sub(lambda found: found[1] or f"&#{_ENTITIES[found[2] or 'amp']};", text)
     return _declare_prefixes(text).encode()
-
-
-def _decode(content: bytes) -> str:
-    named = _ENCODING.search(content[:200])
-    try:
-        return content.decode(named[1].decode() if named else "utf-8", errors="replace")
-    except LookupError:
-        return content.decode(errors="replace")
 
 
 def _declare_prefixes(text: str) -> str:

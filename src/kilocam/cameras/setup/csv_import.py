@@ -41,7 +41,7 @@ from kilocam.fleet import (
 from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.accounts import UserDirectory
-from kilocam.fleet.camera_csv import COLUMNS, NAME_COLUMNS, READ_COLUMNS, CsvCameras
+from kilocam.fleet.camera_csv import COLUMNS, READ_COLUMNS, CsvCameras
 from kilocam.fleet.csv_values import is_placeholder, read_keep, read_number, read_switch
 from kilocam.fleet.removed_cameras import choose_camera_id
 
@@ -74,7 +74,6 @@ class ImportOut(ApiModel):
     rows: list[ImportedRow]
     ignored_columns: list[str]
     loss: Annotated[FootageLossOut, Field(description="What shorter retention deletes.")]
-    notes: list[str]
 
 
 class _ImportPlan(BaseModel):
@@ -93,14 +92,12 @@ class _ImportPlan(BaseModel):
         }
 
     def report(self, file: CsvCameras) -> ImportOut:
-        rows, is_unicode = file
         return ImportOut(
             rows=list(self.rows.values()),
             ignored_columns=sorted(
-                {name for each in rows.values() for name in each} - {*READ_COLUMNS}
+                {name for each in file.values() for name in each} - {*READ_COLUMNS}
             ),
             loss=sum_losses(self.losses.values()),
-            notes=[] if is_unicode else _code_page_notes(rows),
         )
 
 
@@ -123,27 +120,27 @@ class CsvImporter:
     async def try_file(self, caller: Caller, data: bytes, site: str) -> ImportOut:
         """The report of a dry run, without an operation."""
         file = _read_file(data)
-        plan = await self._plan(caller.tenant, file.rows, site)
+        plan = await self._plan(caller.tenant, file, site)
         while plan.pending:
             await self._apply(caller, plan, dry_run=True)
         return plan.report(file)
 
     def make_order(self, tenant: str, data: bytes, site: str, *, dry_run: bool) -> NewOperation:
-        """The file is sealed, as it has passwords."""
-        sealed = self.cipher.seal(json.dumps(_read_file(data)), f"import {tenant}")
+        """The file is sealed, as it has passwords. The rows are the first of a stored pair."""
+        sealed = self.cipher.seal(json.dumps([_read_file(data), True]), f"import {tenant}")
         return NewOperation(
             _KIND, {"file": sealed, "dry_run": dry_run, "site": site}, role=Role.OPERATOR
         )
 
     async def _step(self, run: OperationRun) -> NextStep | Finished:
         caller, context = await self.long.caller(run), f"import {run.tenant}"
-        rows, is_unicode = json.loads(self.cipher.unseal(run.input["file"], context))
-        file = CsvCameras({int(line): cells for line, cells in rows.items()}, is_unicode)
+        rows, _ = json.loads(self.cipher.unseal(run.input["file"], context))
+        file = {int(line): cells for line, cells in rows.items()}
         if run.checkpoint:
             plan, added = await self._resume(run)
             await self._apply(caller, plan, added, dry_run=run.input["dry_run"])
         else:
-            plan = await self._plan(run.tenant, file.rows, run.input.get("site", ""))
+            plan = await self._plan(run.tenant, file, run.input.get("site", ""))
         if plan.pending:
             sealed = self.cipher.seal(plan.model_dump_json(), context)
             checkpoint = {"plan": sealed, "attempt": run.attempt}
@@ -288,19 +285,11 @@ def _id_here(site: str, id_: str) -> str:
 def _read_file(data: bytes) -> CsvCameras:
     """The report quotes cells, so an address in the wrong column loses its password."""
     file = read_camera_csv(data)
-    for cells in file.rows.values():
+    for cells in file.values():
         for name in cells.keys() - _UNQUOTED:
             if "://" in cells[name]:
                 cells[name] = redact_camera_url(cells[name])
     return file
-
-
-def _code_page_notes(rows: Mapping[int, _Cells]) -> list[str]:
-    """Some names fit several code pages, so only the user can tell whether they are right."""
-    names = (row.get(column, "") for row in rows.values() for column in NAME_COLUMNS)
-    shown = ", ".join([name[:40] for name in dict.fromkeys(names) if not name.isascii()][:5])
-    note = f"The file was read as Windows-1252: {shown}. If that is wrong, save it as CSV UTF-8."
-    return [note] if shown else []
 
 
 def _planned(request: ChangeCamera) -> PlannedChange:

@@ -15,7 +15,7 @@ from kilocam.cli.options import client_options
 from kilocam.client import Client
 from kilocam.client.operations import ClientOperations
 from kilocam.client.schemas import OperationStatus
-from kilocam.core.settings.file import decode_text
+from kilocam.core.files import decode_text
 
 _EXAMPLES = """\b
 Examples:

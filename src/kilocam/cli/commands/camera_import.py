@@ -118,8 +118,6 @@ class _Importer:
             self._report(
                 row["id"] or f"line {row['line']}", row["result"], row["problem"], row["loss"]
             )
-        for note in report["notes"]:
-            click.echo(one_line(note))
         _print_left_out(report["ignored_columns"])
 
     def import_frigate(

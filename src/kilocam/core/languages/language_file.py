@@ -10,6 +10,7 @@ from typing import Self
 from pydantic import BaseModel, ConfigDict, ValidationError, model_validator
 
 from kilocam.core.errors import ConfigError, validator_message
+from kilocam.core.files import decode_text
 from kilocam.core.languages.templates import check_template
 
 FOLDER = Path(__file__).parent
@@ -86,7 +87,7 @@ def load_language(path: Path) -> LanguageFile:
         ConfigError: it is broken.
     """
     with report_broken_file(path):
-        return LanguageFile.model_validate(tomllib.loads(path.read_text(encoding="utf-8-sig")))
+        return LanguageFile.model_validate(tomllib.loads(decode_text(path.read_bytes())))
 
 
 @contextmanager

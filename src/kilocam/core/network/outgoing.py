@@ -29,10 +29,9 @@ def create_client_context(authority: str = "") -> ssl.SSLContext:
     if authority:
         try:
             data = Path(authority).read_bytes()
-            blocks = _PEM.findall(data.replace(b"\0", b""))  # Windows also saves text as UTF-16
-            context.load_verify_locations(cadata=b"\n".join(blocks).decode() or data)
+            context.load_verify_locations(cadata=b"\n".join(_PEM.findall(data)).decode() or data)
         except ssl.SSLError, ValueError:
-            raise ConfigError(f"{authority} has no certificate in PEM or DER format") from None
+            raise ConfigError(f"{authority} has no certificate as PEM (in UTF-8) or DER") from None
         except OSError as error:
             raise ConfigError(f"{authority} cannot be read: {error.strerror}") from None
     return context

@@ -1,6 +1,5 @@
 """Reads the settings file, and explains an error in it with the line where it is."""
 
-import codecs
 import difflib
 import os
 import re
@@ -15,37 +14,13 @@ from pydantic import BaseModel, ValidationError
 from pydantic_core import ErrorDetails
 
 from kilocam.core.errors import ConfigError, validator_message
+from kilocam.core.files import NotUtf8, decode_text
 
 Loc = tuple[int | str, ...]
-_MARKS = (
-    (codecs.BOM_UTF8, "utf-8-sig"),
-    (codecs.BOM_UTF32_LE, "utf-32"),  # before UTF-16, whose mark it begins with
-    (codecs.BOM_UTF16_LE, "utf-16"),
-    (codecs.BOM_UTF16_BE, "utf-16"),
-)
 _KEY = r"""(?:[\w-]+|"[^"]*"|'[^']*')"""
 _HEADER = re.compile(rf"\s*\[(\[?)\s*({_KEY}(?:\s*\.\s*{_KEY})*)\s*\]")
 _ASSIGNMENT = re.compile(rf"\s*({_KEY}(?:\s*\.\s*{_KEY})*)\s*=")
 _TYPOGRAPHIC = re.compile("[“”„‘’‚«»\u00a0]")
-
-
-def decode_text(data: bytes) -> str:
-    """Decode a text file.
-
-    Notepad and PowerShell write a byte order mark; a file without one must be UTF-8.
-
-    Raises:
-        ValueError: it is not UTF-8; names the line.
-    """
-    encoding = next((each for mark, each in _MARKS if data.startswith(mark)), "utf-8")
-    try:
-        text = data.decode(encoding)
-    except UnicodeDecodeError as error:
-        line = data[: error.start].count(b"\n") + 1
-        raise ValueError(f"line {line} is not UTF-8: save the file as UTF-8") from None
-    if "\0" in text:
-        raise ValueError("it looks like UTF-16 without a byte order mark: save the file as UTF-8")
-    return text.replace("\r\n", "\n").replace("\r", "\n")
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +44,7 @@ class SettingsFile:
             raise ConfigError(
                 f"configuration {path}: {error.strerror}; check the path and its permissions"
             ) from None
-        except ValueError as error:
+        except NotUtf8 as error:
             raise ConfigError(f"configuration {path}: {error}") from None
         try:
             return cls(path, text, tomllib.loads(text))

@@ -131,7 +131,7 @@ async def test_endpoint_imports_with_the_permissions_and_networks_of_its_caller(
 
     admin, variables = api.admin(), "FRIGATE_PASSWORD=hidden"
     assert results(await send(admin, dry_run=True)) == {"front_door": "refused", "yard": "changed"}
-    tried = await send(admin, encoding="utf-16", variables=variables, dry_run=True)
+    tried = await send(admin, encoding="utf-8-sig", variables=variables, dry_run=True)
     assert results(tried) == {"front_door": "added", "yard": "changed"}
     assert "mqtt" in tried.json()["left_out"]
     assert not await retention(api)

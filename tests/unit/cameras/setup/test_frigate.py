@@ -64,7 +64,7 @@ def test_yaml_and_json_give_streams_zones_and_what_is_left_out():
     assert door.rules["porch-loitering"]["seconds"] == 20
     assert left_out == ["mqtt"]
     assert all(each in str(door.notes) for each in ("umbrella", "zones.porch.inertia"))
-    as_json = json.dumps(yaml.safe_load(SAMPLE), indent="\t").encode("utf-16")
+    as_json = json.dumps(yaml.safe_load(SAMPLE), indent="\t").encode("utf-8-sig")
     assert convert_settings(as_json, VARIABLES) == converted
 
 

@@ -48,10 +48,15 @@ def test_authority_is_read_in_each_usual_form(tmp_path):
     ensure_certificate(file := tmp_path / "own.pem", "cams.test", datetime.now(UTC))
     der, pem = map(read_chain(file)[-1].public_bytes, (Encoding.DER, Encoding.PEM))
     text = "Büro\r\n" + pem.decode().replace("\n", "\r\n")
-    for content in (der, pem, *map(text.encode, ("utf-8-sig", "utf-16", "cp1252"))):
+    for content in (der, pem, *map(text.encode, ("utf-8-sig", "cp1252"))):
         file.write_bytes(content)
         assert der in create_client_context(str(file)).get_ca_certs(binary_form=True)
-    for content in (b"", b"<html>Please sign in</html>", pem[:200] + pem[-30:]):
+    for content in (
+        b"",
+        text.encode("utf-16"),
+        b"<html>Please sign in</html>",
+        pem[:200] + pem[-30:],
+    ):
         file.write_bytes(content)
         with pytest.raises(ConfigError, match="no certificate"):
             create_client_context(str(file))

@@ -56,9 +56,7 @@ def test_csv_file_carries_the_option(name):
     value = other_value(name)
     cell = {False: "no", True: "yes"}.get(value, value)
     cell = str(cell).upper() if get_args(FIELDS[name].annotation) else cell
-    [row] = read_camera_csv(
-        write_camera_csv([{"id": "gate", **ADDRESSES, name: cell}])
-    ).rows.values()
+    [row] = read_camera_csv(write_camera_csv([{"id": "gate", **ADDRESSES, name: cell}])).values()
     stored = {"dog": 0.5} if name in LIMITS else value
     assert _request(parse_input, "gate", row, None).as_json() == {name: stored}
 

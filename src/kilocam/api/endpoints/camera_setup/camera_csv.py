@@ -59,7 +59,8 @@ class CameraCsvEndpoints(EndpointSet):
     async def import_file(self, caller: Caller, given: ImportCameras) -> ImportOut:
         """Check all rows, measure the footage that they delete, and apply them."""
         if not given.dry_run or caller.key:
-            return ImportOut(**(await self.importer.long.run(caller, given, self._prepare)).result)
+            stored = (await self.importer.long.run(caller, given, self._prepare)).result
+            return ImportOut.model_validate(stored, extra="ignore")
         return await self.importer.try_file(caller, await given.body(), given.site)
 
     async def _prepare(self, caller: Caller, given: ImportCameras) -> NewOperation:

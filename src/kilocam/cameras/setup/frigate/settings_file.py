@@ -10,6 +10,7 @@ from itertools import chain
 import yaml
 
 from kilocam.core import ConfigError
+from kilocam.core.files import NotUtf8, decode_text
 
 _MAX_VALUES = 1_000_000
 _MAX_DEPTH, _MAX_ENTRIES = 50, 20_000
@@ -108,9 +109,9 @@ class Setting:
 def read_settings(data: bytes) -> Setting:
     """The top of the file; raises `ConfigError` unless it has cameras."""
     try:
-        content = _parse(data.decode(json.detect_encoding(data)))
-    except UnicodeError:
-        raise ConfigError("the file is not UTF-8: save it in that encoding") from None
+        content = _parse(decode_text(data))
+    except NotUtf8 as error:
+        raise ConfigError(str(error)) from None
     except (yaml.YAMLError, RecursionError) as error:  # its text quotes the line
         mark = getattr(error, "problem_mark", None)
         where = f"line {mark.line + 1} of the file" if mark else "the file"

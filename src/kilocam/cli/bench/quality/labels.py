@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from kilocam.core import ConfigError
+from kilocam.core.files import decode_text
 from kilocam.core.types.geometry import Box
 
 
@@ -71,7 +72,7 @@ def read_labels(file: Path) -> Labels:
         ConfigError: the file is missing or invalid.
     """
     try:
-        return _labels(json.loads(file.read_text()))
+        return _labels(json.loads(decode_text(file.read_bytes())))
     except OSError as error:
         raise ConfigError(
             f"labels {file}: {error.strerror}; they come with the source, in bench/labels: "

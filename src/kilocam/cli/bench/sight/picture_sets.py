@@ -11,6 +11,7 @@ from PIL import Image
 
 from kilocam.analysis.picture_reader import StoredPicture
 from kilocam.core import ConfigError, KilocamError
+from kilocam.core.files import decode_text
 from kilocam.core.types.geometry import Box
 from kilocam.media.codecs import decode_image
 
@@ -95,7 +96,7 @@ def read_set(folder: Path) -> PictureSet:
     """
     file = folder / LABEL_FILE
     try:
-        fields = json.loads(file.read_bytes())
+        fields = json.loads(decode_text(file.read_bytes()))
         entries = fields["clips" if "clips" in fields else "pictures"]
         pictures = [SetPicture(path=folder / each["file"], fields=each) for each in entries]
         task = str(fields["task"])

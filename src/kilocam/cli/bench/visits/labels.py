@@ -9,7 +9,7 @@ from typing import Annotated, Any, Self
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, ValidationError, model_validator
 
 from kilocam.core import ConfigError, validator_message
-from kilocam.core.settings.file import decode_text
+from kilocam.core.files import decode_text
 from kilocam.core.types.geometry import Box, Point
 from kilocam.core.types.object_classes import KINDS, UNKNOWN
 

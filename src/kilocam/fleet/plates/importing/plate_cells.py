@@ -13,13 +13,11 @@ _DAMAGED = re.compile(r"\d([.,]\d+)?E\+\d+|#[A-Z/0]{3,}[!?]?|#+")
 _FORMULA_TEXT = re.compile(r"""^="(.*)"$|^'(.*)""")
 """Both keep a spreadsheet from taking a plate for a number."""
 _SEVERAL = re.compile(r"\s*[,;/&]\s*|\s+(?:\+|and|or|und|oder)\s+")
-_WESTERN = re.compile(r"(?=.*[A-Za-z])[ -~ÄÖÜÅäöüå·–]*|[ -~]*")
-"""In Windows-1252. Other accents are the letters of Cyrillic, Greek or Chinese plates."""
 _MAX_DIGITS = 8
 """Of a plate without letters; longer numbers are those of telephones and cards."""
 
 
-def read_plates(cell: str, *, is_unicode: bool = True) -> list[str]:
+def read_plates(cell: str) -> list[str]:
     """The plates of a cell as they are stored; none for an empty cell or one such as `N/A`.
 
     Raises:
@@ -30,7 +28,7 @@ def read_plates(cell: str, *, is_unicode: bool = True) -> list[str]:
         raise InvalidField("file", f"{cell!r} is no plate: format its column as text")
     if is_placeholder(cell):
         return []
-    if not (is_unicode or _WESTERN.fullmatch(cell)) or "??" in cell:
+    if "??" in cell:  # a spreadsheet writes ? for a letter that it cannot save
         raise InvalidField(
             "file", f"it would read {cell[:40]!r}: write the whole plate, and save as CSV UTF-8"
         )

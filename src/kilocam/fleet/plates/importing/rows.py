@@ -154,7 +154,7 @@ class _RowReader:
         plates = []
         for column, blocks_all in self._blocks_all.items():
             with self._cell(row, column) as cell:
-                found = read_plates(cell, is_unicode=self._table.is_unicode)
+                found = read_plates(cell)
             plates += [(each, blocks_all) for each in found]
         if not plates:
             self._refuse_heading(row)

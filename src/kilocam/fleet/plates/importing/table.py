@@ -1,13 +1,11 @@
 """Divides a text into a header and rows of cells."""
 
 import csv
-import io
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from kilocam.fleet.camera_csv import decode_csv, unescape_cell
-from kilocam.fleet.code_page import is_western
+from kilocam.fleet.camera_csv import read_csv_lines, unescape_cell
 from kilocam.fleet.errors import InvalidField
 from kilocam.fleet.plates.importing.plate_cells import resembles_plate
 from kilocam.fleet.plates.importing.words import classify_title, is_placeholder, is_total
@@ -36,7 +34,6 @@ class Table:
     rows: Sequence[Row]
     headings: Sequence[Row]
     """The lines above the header."""
-    is_unicode: bool
 
     def describe_column(self, column: int) -> str:
         """A column, for messages."""
@@ -50,8 +47,7 @@ def read_table(data: bytes) -> Table:
     Raises:
         InvalidField: the text is no table, or too large.
     """
-    text, is_unicode = decode_csv(data)
-    lines = io.StringIO(text, newline=None).readlines()
+    lines = read_csv_lines(data)
     if lines and lines[0].lower().strip('"').startswith("sep="):
         lines[0] = "\n"
     try:
@@ -67,14 +63,11 @@ def read_table(data: bytes) -> Table:
     titles = _join_brackets(header) if delimiter == "," else header
     if len(body) > MAX_PLATES:
         raise InvalidField("file", f"the list has more than {MAX_PLATES} rows: split it")
-    if not is_unicode:
-        _check_code_page(body)
     width = _find_width(titles, body, delimiter)
     return Table(
         titles=_fit(titles, width),
         rows=[Row(row.line, _fit(row.cells, width)) for row in body],
         headings=rows[: max(0, start - 1)],
-        is_unicode=is_unicode,
     )
 
 
@@ -173,11 +166,3 @@ def _find_width(titles: Sequence[str], rows: Sequence[Row], delimiter: str) -> i
 
 def _fit(cells: Sequence[str], width: int) -> list[str]:
     return [*cells[:width], *[""] * (width - len(cells))]
-
-
-def _check_code_page(rows: Sequence[Row]) -> None:
-    for line, cells in rows:
-        if foreign := next((each for each in cells if not is_western(each)), ""):
-            raise InvalidField(
-                "file", f"line {line} would read {foreign[:40]!r}: save the file as CSV UTF-8"
-            )

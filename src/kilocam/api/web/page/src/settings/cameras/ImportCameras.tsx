@@ -19,7 +19,7 @@ export function ImportCameras() {
     setSite(name);
     setChecked(undefined);
   };
-  const { rows, ignored_columns: ignored = [], notes = [] } = checked ?? {};
+  const { rows, ignored_columns: ignored = [] } = checked ?? {};
   const loss = checked?.loss ? describeLoss(checked.loss) : "";
   const count = (result: string) => rows?.filter((row) => row.result === result).length;
   const send = async (values: Values) => {
@@ -55,9 +55,6 @@ export function ImportCameras() {
           )}
         </p>
       )}
-      {notes.map((note) => (
-        <p key={note}>{note}</p>
-      ))}
       <Trouble text={loss} />
       {rows
         ?.filter((row) => row.problem || row.loss)
