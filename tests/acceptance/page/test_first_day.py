@@ -158,7 +158,7 @@ def import_cameras(owner, urls):
     owner.click("Settings", "Cameras", "Import and export", "Import a list")
     rows = f"Cameras\nName;URL;User;Password\nCafé;{urls[1]};me;p@ss/word\n<b>Office;rtsp://127.0.0.1:9/"
     owner.field("CSV file").set_input_files(
-        {"name": "a.csv", "mimeType": "text/csv", "buffer": rows.encode("cp1252")}
+        {"name": "a.csv", "mimeType": "text/csv", "buffer": rows.encode("utf-8-sig")}
     )
     owner.click("Check the file")
     owner.sees("New: 2")
