@@ -5,7 +5,6 @@ Containers share this machine's network, where the simulated cameras are.
 """
 
 import json
-import os
 import resource
 import secrets
 import shutil
@@ -21,14 +20,13 @@ import yaml
 from testlib.conda import PYTHON, install_from_conda
 from testlib.ports import free_port
 from testlib.recorder_harness import wait_until
-from testlib.requirements import CHECKOUT, cache_of_tests, require
+from testlib.requirements import CHECKOUT, cache_of_tests, find_model_copies, require
 
 DOCKERFILE = CHECKOUT / "deploy/Dockerfile"
 _BASE = "localhost/debian:bookworm-slim"
 _PYTHON_BASE = f"localhost/python:{PYTHON}-slim-bookworm"
 _ENGINE = ("--isolation=chroot", "--pull-never", "--layers", "--format=docker")
 _CERTIFICATES = "/etc/build-certificates.crt"
-_COPIES = {"yolox-nano": "yolox_nano.onnx", "yamnet": "yamnet.tflite"}
 # What the usual base image leaves out.
 _SLIM = {
     "etc/dpkg/dpkg.cfg.d/slim": "".join(
@@ -103,10 +101,9 @@ def _copy_sources(context: Path, commit: str) -> None:
     if commit:  # without this option, Debian's pip fails since a later release of PyJWT
         recipe = context / "deploy/Dockerfile"
         recipe.write_text(recipe.read_text().replace("--require-h", "--no-deps --require-h"))
-    for model, file in _COPIES.items():
-        if (copy := Path(os.environ.get("KILOCAM_TEST_MODELS", ""), file)).is_file():
-            (context / "deploy/models" / model).mkdir()
-            shutil.copy(copy, context / "deploy/models" / model)
+    for model, copy in find_model_copies().items():
+        (context / "deploy/models" / model).mkdir()
+        shutil.copy(copy, context / "deploy/models" / model)
 
 
 def build_image(name: str, *options: str, commit: str = "") -> str:

@@ -1,7 +1,7 @@
 """The large models for tests and benchmarks, in a cache of their own.
 
-`./test` adds them once. A Kilocam under test sees one only after `link_model`, because it would
-otherwise spend CPU time on it in every test.
+`./test --all` adds them once. A Kilocam under test sees one only after `link_model`, because it
+would otherwise spend CPU time on it in every test.
 """
 
 import shutil

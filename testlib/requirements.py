@@ -16,6 +16,9 @@ CHECKOUT = Path(__file__).parents[1]
 LARGE_MODELS = ("siglip2-base", "detr-resnet-50", "smolvlm-256m", "whisper-base")
 FULL_MODELS = ("smollm2-1.7b", "smolvlm2-500m")
 """Large models that only `./test --full` adds."""
+FROM_SETUP = ("models", "yolox-nano", "yamnet", "campus-film")
+"""What `kilocam setup` gets for `./start`. Plain `./test` uses no other requirement."""
+_MODEL_FILES = {"yolox-nano": "yolox_nano.onnx", "yamnet": "yamnet.tflite"}
 _SYSTEM_FOLDERS = ("/usr/local/sbin", "/usr/sbin", "/sbin")
 """Servers such as nginx lie here, and only root has them on the `PATH`."""
 _GSTREAMER_PROBE = """
@@ -62,6 +65,20 @@ def cache_of_tests() -> Path:
     """Tests never write to the cache of `./start`, so they cannot change its models."""
     folder = os.environ.get("KILOCAM_TEST_CACHE") or Path.home() / ".cache" / "kilocam-tests"
     return Path(folder).absolute()
+
+
+def find_model_copies() -> dict[str, Path]:
+    """The default models' files in the folder `KILOCAM_TEST_MODELS`, by model.
+
+    A file in `makers/MODEL/` is the one that users download, so it comes before another export.
+    """
+    folder = os.environ.get("KILOCAM_TEST_MODELS")
+    copies = {}
+    for model, file in _MODEL_FILES.items() if folder else ():
+        places = Path(folder, "makers", model, file), Path(folder, file)
+        if found := next(filter(Path.is_file, places), None):
+            copies[model] = found
+    return copies
 
 
 def search_path() -> str:
@@ -197,7 +214,7 @@ REQUIREMENTS = {
     ),
     "faces": Requirement(
         probe=_is_cached("large/models/faces.json"),
-        command="./test where github.com answers, or with KILOCAM_TEST_MODELS",
+        command="./test --all where github.com answers, or with KILOCAM_TEST_MODELS",
     ),
     "campus-film": Requirement(
         probe=_is_cached("footage/vtest.avi"),
@@ -206,11 +223,16 @@ REQUIREMENTS = {
     **{
         model: Requirement(
             probe=_is_cached(f"large/models/{model}.json"),
-            command=f"./test{' --full' * (model in FULL_MODELS)} where huggingface.co answers",
+            command=f"./test --{'full' if model in FULL_MODELS else 'all'} "
+            "where huggingface.co answers",
         )
         for model in (*LARGE_MODELS, *FULL_MODELS)
     },
 }
+
+
+hidden: set[str] = set()
+"""Requirements that count as missing even where they are installed; `pytest --plain` fills it."""
 
 
 @functools.cache
@@ -227,5 +249,5 @@ def require(*names: str) -> None:
         MissingRequirementError: for the first that this machine lacks.
     """
     for name in names:
-        if not is_present(name):
+        if name in hidden or not is_present(name):
             raise MissingRequirementError(name)

@@ -1,6 +1,7 @@
 """Names the test files that have outgrown their recorded share of the CPU time.
 
-Shares are compared, not seconds, because machines differ. `record` accepts those of the last run.
+Shares are compared, not seconds, because machines differ. `record` accepts those of the last
+`./test --all`. Plain `./test` chooses its integration tests by the record (`tools/plain_tests.py`).
 """
 
 import argparse
@@ -60,7 +61,7 @@ def main() -> None:
         costs = sorted(read_costs(_LAST_RUN).items())
         RECORDED.write_text("".join(f"{s:5.1f} {file}\n" for file, s in costs if s >= 1))
     else:
-        raise SystemExit("there is no run to record: run ./test first")
+        raise SystemExit("there is no run to record: run ./test --all first")
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-# Runs the heavy proofs and the sanitizers each night, and all other tests with the newest packages.
+# Runs the heavy proofs each night, and all other tests with the newest packages.
 name: nightly
 
 on:
@@ -34,12 +34,12 @@ jobs:
       - name: Install programs
         # The runner has Chrome, and conda in a folder of its own.
         run: |
-          ./test --plan
-          sudo .venv/bin/python -B -m tools.test_requirements programs
+          ./test --all --plan
+          sudo .venv/bin/python -B -m tools.test_requirements programs all
           echo "$CONDA/condabin" >> "$GITHUB_PATH"
-      - name: All tests, with the heavy proofs and the sanitizers
+      - name: All tests, with the heavy proofs
         if: matrix.packages == 'locked'
         run: ./test --full
       - name: All tests
         if: matrix.packages == 'newest'
-        run: ./test
+        run: ./test --all

@@ -25,16 +25,16 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version-file: .python-version
-      - name: Lint and small tests
-        run: ./test --quick
       - uses: actions/cache@v4
         with:
           path: ~/.cache/kilocam-tests
           key: models-${{ hashFiles('src/kilocam/analysis/model_catalogue/entries.py') }}
+      - name: The newcomer's tests, without root and before any program is installed
+        run: ./test
       - name: Install programs
         # The runner has Chrome, and conda in a folder of its own.
         run: |
-          sudo .venv/bin/python -B -m tools.test_requirements programs
+          sudo .venv/bin/python -B -m tools.test_requirements programs all
           echo "$CONDA/condabin" >> "$GITHUB_PATH"
       - name: All tests
-        run: ./test
+        run: ./test --all

@@ -8,7 +8,7 @@ and that take are imported.
 A question has `id`, `text` and `expected.must`; a follow-up has `after`.
 
 The questions name days, so Kilocam and its database run with a shifted wall clock, which starts at
-the file's `now`. This needs gcc. The models are those of `./test`, with SigLIP2, DETR and SmolVLM.
+the file's `now`. This needs gcc, and the models of `./test --all`, with SigLIP2, DETR and SmolVLM.
 
 The import takes many minutes. `--keep` stores its result, with the labels and events of each clip
 in `events.txt`. Later runs start from a copy, so several can share it.

@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from testlib.requirements import cache_of_tests
+from testlib.requirements import cache_of_tests, find_model_copies
 from tools import platform_check, test_requirements
 from tools.test_requirements import describe_missing
 
@@ -56,7 +56,15 @@ def test_only_missing_requirements_skip_and_are_listed(tmp_path):
 
 def test_strict_mode_skips_nothing(tmp_path):
     assert "2 failed, 1 passed, 2 errors" in run_without_programs(tmp_path, "--no-missing")
-    assert "./test --no-missing" in (ROOT / ".ci/run").read_text()
+    assert "./test --all --no-missing" in (ROOT / ".ci/run").read_text()
+
+
+@pytest.mark.parametrize("options", [(), ("--no-missing",)])
+def test_plain_run_skips_installed_programs_silently(tmp_path, options):
+    (tmp_path / "jq").symlink_to(sys.executable)
+    shown = run_without_programs(tmp_path, "--plain", "--missing-file=missing", *options)
+    assert "1 failed, 1 passed, 3 skipped" in shown
+    assert describe_missing((tmp_path / "missing").read_text()) == ""
 
 
 def test_tests_use_their_own_cache():
@@ -76,8 +84,25 @@ def test_plan_names_what_will_be_installed(monkeypatch):
     monkeypatch.setattr(test_requirements, "_may_use_apt", lambda: True)
     absent = {"nginx", "siglip2-base", "smollm2-1.7b"}
     monkeypatch.setattr(test_requirements, "is_present", lambda name: name not in absent)
-    plan = test_requirements.describe_plan(is_quick=False, is_full=False)
+    plan = test_requirements.describe_plan("all")
     assert "apt-get: nginx-core\n" in plan
     assert "siglip2-base\n" in plan
-    assert "smollm2" in test_requirements.describe_plan(is_quick=False, is_full=True)
-    assert test_requirements.describe_plan(is_quick=True, is_full=False) == ""
+    assert "smollm2" in test_requirements.describe_plan("full")
+    assert test_requirements.describe_plan("quick") == ""
+
+
+def test_plain_plan_has_only_the_downloads_of_start(monkeypatch):
+    monkeypatch.setattr(test_requirements, "_may_use_apt", lambda: True)
+    monkeypatch.setattr(test_requirements, "_find_conda", lambda: "micromamba")
+    monkeypatch.setattr(test_requirements, "is_present", lambda _: False)
+    [step] = re.findall(r"  - .*", test_requirements.describe_plan("plain"))
+    assert step.endswith(": models yolox-nano yamnet campus-film")
+
+
+def test_makers_file_comes_before_another_export(tmp_path, monkeypatch):
+    monkeypatch.setenv("KILOCAM_TEST_MODELS", str(tmp_path))
+    (export := tmp_path / "yolox_nano.onnx").touch()
+    assert find_model_copies() == {"yolox-nano": export}
+    (makers := tmp_path / "makers/yolox-nano/yolox_nano.onnx").parent.mkdir(parents=True)
+    makers.touch()
+    assert find_model_copies() == {"yolox-nano": makers}

@@ -1,4 +1,4 @@
-"""The real SigLIP2 and DETR, as `./test` has installed them."""
+"""The real SigLIP2 and DETR, as `./test --all` has installed them."""
 
 from pathlib import Path
 
