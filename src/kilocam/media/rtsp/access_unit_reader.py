@@ -88,8 +88,7 @@ class SenderClock:
     ntp_us: int
     """Microseconds since 1970, by the camera's clock."""
     ts: int
-    """The report's RTP timestamp, extended beyond 32 bits like those of the track's access
-    units."""
+    """The report's RTP timestamp, extended beyond 32 bits like those of the access units."""
     clock_rate: int
 
     def ts_of(self, ntp_us: int) -> int:
@@ -155,8 +154,7 @@ class _TrackState:
         self.skipping = skipping
         """Whether units are dropped until the next key frame."""
         self.room = 0
-        """How many more middle fragments of the current NAL unit may be added in one batch; else
-        0."""
+        """Number of middle fragments of the current NAL unit that may be added in one batch."""
 
     def accepts(self, packet: RtpPacket) -> bool:
         """Whether a packet on the track's channel belongs to the track."""

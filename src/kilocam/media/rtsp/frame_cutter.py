@@ -53,7 +53,7 @@ class RtpFrameCutter:
     def packet_times(
         self, track: TrackLike, payload: bytes, timestamp: int
     ) -> list[tuple[int, int, int]]:
-        """Start and end of each video packet, and the ticks from `timestamp` to its picture."""
+        """For each video packet: start and end offset, and its clock ticks after `timestamp`."""
         return [
             (each.start, each.end, signed_step(timestamp, each.timestamp))
             for each in _video_packets(track, payload)

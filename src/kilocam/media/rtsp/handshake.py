@@ -164,7 +164,7 @@ class Handshake:
 
     @property
     def dead_sources(self) -> frozenset[int]:
-        """SSRCs of packets that arrived before PLAY was sent."""
+        """SSRCs of packets that arrived before PLAY was sent: they are from an earlier session."""
         return frozenset(self._dead_sources)
 
     @property
@@ -454,7 +454,7 @@ class Handshake:
         return self._request("TEARDOWN", self._offer.aggregate)
 
     def late_teardown(self) -> LateTeardown | None:
-        """A TEARDOWN for a new connection; None without a session."""
+        """Prepare this session's TEARDOWN for a new connection; None without a session."""
         session = self._client.session
         if session is None:
             return None

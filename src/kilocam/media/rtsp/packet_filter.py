@@ -104,7 +104,7 @@ class TrackPacketFilter:
         self._count(ssrc, _NEW_SOURCE_PACKETS)
 
     def has_sdp_type(self, second: int) -> bool:
-        """Whether the second header byte has the payload type to follow."""
+        """Whether an RTP header's second byte has the track's payload type."""
         return second & 0x7F == (self.payload_type if self._sdp_type is None else self._sdp_type)
 
     def follow(self, ssrc: int) -> None:

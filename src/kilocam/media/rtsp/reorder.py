@@ -97,7 +97,10 @@ class ReorderBuffer:
             self._give_up(source, None)
 
     def _add_stray(self, source: _Source, packet: bytes, now_us: int) -> None:
-        """Follow a restarted encoder, but not a single wild number (RFC 3550 section A.1)."""
+        """Collect a packet whose sequence number is far off. Several in a row restart the count.
+
+        So a restarted encoder is followed, but a single wrong number is not (RFC 3550 section A.1).
+        """
         source.strays.append(packet)
         if len(source.strays) == _RESTART_PACKETS:
             self._begin(packet[8:12], packet[2] << 8 | packet[3])
@@ -113,7 +116,7 @@ class ReorderBuffer:
             source.expected += 1
 
     def _give_up(self, source: _Source, before_us: int | None) -> None:
-        """Stop waiting for the predecessors of all packets that arrived before a time."""
+        """Pass on the packets held since `before_us` or longer; the gaps count as lost."""
         overdue = [n for n, (at, _) in source.held.items() if before_us is None or at <= before_us]
         if not overdue:
             return
