@@ -1,6 +1,7 @@
 """Tells which cameras are set up for sounds, states, parcels and faces.
 
-An alert for one of these cannot fire at the other cameras, and cannot tell of an absence there.
+A condition for one of these can never match at the other cameras, and cannot report an absence
+there.
 """
 
 import asyncio
@@ -27,19 +28,19 @@ class CameraAbility:
 
     camera: str
     label: str
-    """Of its events; `person` stands for faces."""
+    """The label of the events that this ability produces; `person` stands for face recognition."""
     since_us: int = 0
     until_us: int | None = None
-    """How far its sound has been analysed."""
+    """For sounds: the time up to which the camera's audio has been analysed."""
     first_us: int = 0
-    """When its sound was analysed for the first time."""
+    """For sounds: when the camera's audio was analysed for the first time."""
     box: str = ""
     states: tuple[str, ...] = ()
     is_taught: bool = True
     missing_model: str = ""
 
     def serves(self, condition: Condition) -> bool:
-        """Whether it is what a condition waits for; cameras are not compared."""
+        """Whether this ability can produce the events that a condition waits for, at any camera."""
         if self.label not in condition.implied_classes:
             return False
         wanted = {each.lower() for each in condition.states}
@@ -51,13 +52,17 @@ class CameraAbility:
 
 @dataclass(frozen=True, slots=True)
 class AbilityReader:
-    """Reads this Kilocam; `missing_model` names the model that a label lacks, and may block."""
+    """Loads what the cameras of this Kilocam are set up to recognise.
+
+    `missing_model` gives the name of the model that a label needs and that is not installed. It may
+    block.
+    """
 
     database: TenantDatabase
     missing_model: Callable[[str], str]
 
     async def load(self, tenant: str) -> list[CameraAbility]:
-        """Those of all cameras of a tenant, also of removed ones."""
+        """The abilities of all cameras of a tenant, also of removed ones."""
         lacks_sounds = bool(await asyncio.to_thread(self.missing_model, SOUND))
         async with event_transaction(self.database, tenant) as transaction:
             found = await _load_microphones(transaction, tenant, has_model=not lacks_sounds)

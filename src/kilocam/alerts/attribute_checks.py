@@ -1,4 +1,4 @@
-"""The checks for the states of taught boxes, and for the names of people and plates."""
+"""The matcher's checks for the states of state boxes, and for the names of people and plates."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -18,11 +18,14 @@ from kilocam.fleet.people.types import KnownPerson
 
 _SQL = load_queries("kilocam.alerts", "recognised.sql")
 _MAX_BREAK_US = HOUR_US
-"""A state that was unknown for so long, and is the same again, has lasted."""
+"""If a box's state was unknown for at most this time and is then the same, it has lasted."""
 
 
 async def _keep_named(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
-    """The matches get no name: each reader's permission decides on that later."""
+    """Keep the matches whose face or plate has one of the condition's names.
+
+    The name is not added to the match: each reader's permission decides on that later.
+    """
     events = {each.event.id: each.event for each in matches}
     plates = await load_for_events(scope.plates, scope.tenant, list(events.values()))
     ids = list({each.person_id for each in events.values()})
@@ -36,7 +39,11 @@ async def _keep_named(scope: MatchScope, matches: Sequence[Match]) -> list[Match
 
 
 async def _keep_state_news(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
-    """A state counts at its change. With a duration it counts while it lasts, since whenever."""
+    """Keep the state events that should notify; other matches pass unchanged.
+
+    A state notifies when it changes. With `min_seconds` it notifies while it lasts, even if it
+    began before the condition was saved.
+    """
     kept, resumed = [], list[Match]()
     for match in matches:
         event, since_us = match.event, match.watch.since_us
@@ -69,7 +76,10 @@ async def _join_resumed(scope: MatchScope, matches: Sequence[Match]) -> list[Mat
 
 
 def _as_first_period(match: Match, newest_first: Sequence[Row]) -> Match:
-    """Count an event as the one that it continues. After a day, each further day is news again."""
+    """Give a resumed state event the id and start of the first event of that state.
+
+    So a lasting state notifies once. After its first day, it notifies again on each further day.
+    """
     event = match.event
     run = [(event.start_us, event.id)]
     for row in (each for each in newest_first if each["start_us"] < event.start_us):

@@ -1,4 +1,7 @@
-"""The queue of events whose picture decides about an alert; it is the table `alert_check`."""
+"""The queue of picture checks: matches that wait for a vision model to test their description.
+
+The queue is the table `alert_check`.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -12,19 +15,20 @@ from kilocam.events.types import Event
 _SQL = load_queries("kilocam.alerts")
 
 MAX_WAIT_S = 30
-"""An event whose check has not begun by then gives an alert that is marked as not checked."""
+"""If a match's picture check has not begun within this time, it is reported as "not checked"."""
 MAX_CHECK_S = 20
 _CLAIM_S = MAX_CHECK_S + 2
 _PAUSES_S = (0, 8)
-"""Before each further check. An object that comes nearer gets a better picture in every window, so
-the last check waits for a good one."""
+"""The pauses before the second and third check of a rejected event. An object that comes nearer
+gets a better picture in every window, so the last check waits for a good one."""
 _UNCLEAR_S = 10
-"""The model may not tell because the object is still tiny, so a better picture is waited for."""
+"""If the model cannot tell, the event waits this long for a better picture: the object may still be
+tiny."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClaimedCheck:
-    """A check that one process has taken."""
+    """A picture check that one process has taken from the queue."""
 
     search: str
     description: str
@@ -32,11 +36,11 @@ class ClaimedCheck:
     camera: str
     best_us: int
     attempts: int
-    """With this one."""
+    """Number of checks of this event so far, including this one."""
 
 
 async def queue_checks(transaction: Transaction, tenant: str, matches: Sequence[Match]) -> None:
-    """Queue new matches, and rejected ones that have a better picture now."""
+    """Queue picture checks for new matches, and for rejected ones with a better picture now."""
     rows = [
         (e.watch.name, e.event.id, e.event.start_us, e.event.camera, e.event.best_us, {**e.detail})
         for e in matches
@@ -46,18 +50,18 @@ async def queue_checks(transaction: Transaction, tenant: str, matches: Sequence[
 
 
 async def release_checks(transaction: Transaction, tenant: str, limit: int) -> bool:
-    """Make alerts of the checks that are decided or late; return whether there may be more."""
+    """Store confirmed and overdue checks as saved-search matches; return whether more may wait."""
     return bool(await transaction.fetchval(_SQL["release"], tenant, limit) == limit)
 
 
 class CheckQueue:
-    """Hands each check to one process at a time; methods raise `EventsUnavailable`."""
+    """Hands each picture check to one process at a time; methods raise `EventsUnavailable`."""
 
     def __init__(self, database: TenantDatabase) -> None:
         self._database = database
 
     async def has_waiting(self, tenant: str) -> bool:
-        """Whether it is worth waiting for the model."""
+        """Whether the tenant has a picture check waiting, so that it needs a turn at the model."""
         return bool(await self._run("has_waiting", tenant))
 
     async def claim(self, tenant: str, served: Sequence[str] = ()) -> ClaimedCheck | None:
@@ -68,7 +72,7 @@ class CheckQueue:
     async def settle(
         self, tenant: str, check: ClaimedCheck, event: Event, *, fits: bool | None
     ) -> None:
-        """Store what a model says of the event's picture, unless the claim has been lost."""
+        """Store the model's answer for a check, unless another process has claimed it meanwhile."""
         pause_s = _PAUSES_S[check.attempts - 1] if check.attempts <= len(_PAUSES_S) else None
         await self._run(
             "settle",

@@ -18,15 +18,16 @@ from kilocam.events.visibility.picture_checks import PictureChecks
 
 _POLL_S = 1.0
 _IDLE_POLL_S = 5.0
-"""For new tenants, and for a tenant's first alert with a description."""
+"""Interval at which the checker looks for new tenants, and for a tenant's first condition with a
+description."""
 _log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AlertChecker:
-    """Makes one check at a time; tenants take turns, and so do the cameras of each.
+    """Runs the queued picture checks one at a time; tenants take turns, and so do their cameras.
 
-    Any number of processes may run it. If none does, alerts come marked as not checked.
+    Any number of processes may run it. If none does, matches are reported as "not checked".
     """
 
     queue: CheckQueue
@@ -36,9 +37,9 @@ class AlertChecker:
     judge: PictureChecks
     tenants: Callable[[], Awaitable[Collection[str]]]
     on_alert: Callable[[str], None]
-    """Gets the tenant when the model has said yes."""
+    """Called with the tenant when the model has confirmed a match, so that it is sent at once."""
     _turn: asyncio.Lock = field(default_factory=asyncio.Lock, init=False)
-    """Serves its waiters in order."""
+    """Held during a check. The lock serves its waiters in order, so tenants take turns."""
     _served: dict[str, list[str]] = field(default_factory=dict, init=False)
 
     async def run(self) -> None:
@@ -80,7 +81,7 @@ class AlertChecker:
         return True
 
     async def _watch(self, tenant: str) -> None:
-        """A machine without a model leaves the checks to the others."""
+        """Run a tenant's checks, as long as it has descriptions and this machine a vision model."""
         while (await self.judge.models()).vision and not self.feed.stopped:
             if not await self.searches.has_descriptions(tenant):
                 return

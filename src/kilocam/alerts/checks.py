@@ -23,13 +23,13 @@ BY_FACE = {"importance": "stranger"}
 
 
 def is_parked(event: Event) -> bool:
-    """Whether it is an object other than a person that was not moving when it was last seen."""
+    """Whether an event is of an object, not a person, that stood still when it was last seen."""
     is_thing = event.label != "person" and not (event.text or event.state_box)
     return event.still and is_thing and not event.is_fault
 
 
 def mark_plate(event: Event, condition: Condition) -> Event:
-    """Note that an event was found by its plate, so that it is hidden with the plate."""
+    """Set `plate_match` if the condition asks for a plate, so hiding that hides the event."""
     if not (event.plate and (condition.plate or condition.plates or condition.names)):
         return event
     wanted = condition.plate
@@ -45,7 +45,10 @@ def _has_plate(condition: Condition, event: Event) -> bool:
 
 
 def _is_known_by_plate(condition: Condition, event: Event) -> bool:
-    """Then its class and its words do not matter: they describe a sign with the plate."""
+    """Whether a "plate or text" condition matches by the vehicle's plate.
+
+    Class and words need not match then: they describe the alternative, a sign with that text.
+    """
     return condition.is_plate_or_text and _has_plate(condition, event)
 
 
@@ -95,7 +98,7 @@ def _fits_attributes(watch: Watch, event: Event) -> bool:
 
 
 FILTERS = (_fits_class, _fits_attributes, _fits_zone, fits_colour, _fits_plate, _fits_phrases)
-"""Tests that need only the event."""
+"""The tests of a condition that need only the event, and no database."""
 
 
 def passes_filters(watch: Watch, event: Event) -> bool:
@@ -113,7 +116,7 @@ async def _keep_listed(scope: MatchScope, matches: Sequence[Match]) -> list[Matc
 async def find_with_words(
     transaction: Transaction, tenant: str, asked: Sequence[tuple[Event, Condition]]
 ) -> Callable[[Event, Condition], bool]:
-    """A test for these pairs: whether the event has the words of the condition.
+    """Look up words for pairs of event and condition; return a test whether a pair matches.
 
     Words such as "the" are too common for full-text search, and do not count.
     """
@@ -143,7 +146,10 @@ async def _keep_ridden(scope: MatchScope, matches: Sequence[Match]) -> list[Matc
 
 
 async def _keep_moved(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
-    """A parked thing counts at its last movement: a car that came at noon is no news at night."""
+    """Time the match of a parked thing at its last movement, and drop it if that is too old.
+
+    So a car that came at noon causes no notification at night.
+    """
     parked = {e.event.id: e.event.start_us for e in matches if is_parked(e.event)}
     if not parked:
         return list(matches)
@@ -182,7 +188,10 @@ async def _keep_in_time(scope: MatchScope, matches: Sequence[Match]) -> list[Mat
 
 
 async def _keep_important(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
-    """Other alerts do not count: each of them would give a second message."""
+    """Keep the matches that Review ranks as important.
+
+    Having matched another condition does not count, or each such match would give a second message.
+    """
     events = [each.event for each in matches]
     paths, kept = await load_paths(scope.transaction, scope.tenant, events), []
     for match in matches:
@@ -197,7 +206,7 @@ async def _keep_important(scope: MatchScope, matches: Sequence[Match]) -> list[M
 
 
 def tells_hidden_face(detail: Mapping[str, str], shown: Event) -> bool:
-    """Whether a match is important only for a face that its reader may not see."""
+    """Whether a match is important only because of a face that its reader may not see."""
     return BY_FACE.items() <= detail.items() and not shown.face
 
 

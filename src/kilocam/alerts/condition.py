@@ -1,4 +1,4 @@
-"""What an alert waits for. Notification rules and saved searches are conditions with a name."""
+"""Conditions: what a notification rule or a saved search waits for, and their validation."""
 
 from collections.abc import Collection, Iterator
 from datetime import tzinfo
@@ -33,10 +33,12 @@ from kilocam.fleet import DisplayName, InvalidField, OptionalName, Tags
 from kilocam.fleet.names.known_names import KnownNames, name_key
 
 CONDITION_VERSION = 1
-"""Of stored conditions. Raise it if a field changes its meaning, but not for a new field."""
+"""The format version of stored conditions. Raise it if a field changes its meaning, but not for a
+new field."""
 ANY_PLATE = "*"
 ANY_NAME = "*"
-"""For regions, which know no names: each enrolled person, and each plate that is read."""
+"""Stands in `names` of a condition that is sent to a region, which knows no names. It matches each
+enrolled person, and each plate that is read."""
 MAX_NAMES = 50
 PARCEL_STATES = (DELIVERED, TAKEN)
 ALL_HOURS = ActiveHours()
@@ -49,7 +51,7 @@ _IMPOSSIBLE_FIELDS = {
     "person": ("plate", "plates", "phrases"),
     VEHICLE: ("phrases",),
 }
-"""By implied class: what its events never have."""
+"""For each class that a condition can imply, the fields that its events can never match."""
 _NO_CONTROLS = r"^[^\x00-\x1f]*$"
 _Text = Annotated[
     str,
@@ -191,17 +193,17 @@ class Condition(BaseModel):
 
     @property
     def is_plate_or_text(self) -> bool:
-        """Whether a sign or a caption may show the plate instead of a vehicle."""
+        """Whether the plate may be read on a vehicle, or else appear as text, such as on a sign."""
         return bool(self.plate and (self.words or self.phrases or TEXT in self.classes))
 
     @property
     def asks_who(self) -> bool:
-        """Whether a match tells who a person is, or is not."""
+        """Whether the condition names faces or people, so that a match reveals who was there."""
         return bool(self.faces or self.names)
 
     @property
     def implied_classes(self) -> tuple[str, ...]:
-        """The classes whose events can have its sounds, states, faces or names."""
+        """The classes that its sounds, states, faces or names imply; empty without these."""
         if self.sounds:
             return (SOUND,)
         if self.state_box or (self.states and self.classes == (STATE,)):
@@ -216,11 +218,11 @@ class Condition(BaseModel):
 
     @property
     def wanted_classes(self) -> tuple[str, ...]:
-        """`classes`, or else the implied ones."""
+        """The classes that an event needs one of: `classes`, or else `implied_classes`."""
         return self.classes or self.implied_classes
 
     def attribute_filter(self) -> AttributeFilter:
-        """Its sounds, states and faces."""
+        """The filter for the condition's sounds, states and faces."""
         return AttributeFilter(
             sounds=expand_sounds(each.lower() for each in self.sounds),
             states=self.states,
@@ -230,15 +232,15 @@ class Condition(BaseModel):
 
     @property
     def times(self) -> ActiveTimes:
-        """`schedule`, or else `hours`."""
+        """When the condition is active: its `schedule`, or else its `hours`."""
         return self.schedule or self.hours
 
     def zone_or(self, tenant_zone: tzinfo) -> tzinfo:
-        """The time zone of `hours`."""
+        """The time zone of the condition's hours: its own, or else the tenant's."""
         return find_timezone(self.timezone) if self.timezone else tenant_zone
 
     def is_in_hours(self, at_us: int, tenant_zone: tzinfo) -> bool:
-        """Whether a moment lies within its times."""
+        """Whether the condition's hours or schedule include a moment."""
         return self.times.include(at_us, self.zone_or(tenant_zone))
 
     def covers(self, camera: str, groups: Collection[str]) -> bool:
@@ -247,7 +249,7 @@ class Condition(BaseModel):
         return is_named or not (self.cameras or self.groups)
 
     def accepts_plate(self, event: Event) -> bool:
-        """Whether `plates` fits an event that has its `known_plates`."""
+        """Whether an event's plate is listed or not, as `plates` wants; needs `known_plates`."""
         if not self.plates:
             return True
         lists = {each.list_id for each in event.known_plates}
@@ -255,7 +257,7 @@ class Condition(BaseModel):
         return bool(event.plate) and is_listed == (self.plates == "listed")
 
     def accepts_name(self, event: Event) -> bool:
-        """Whether a reader's view of a matched event has its face, and one of `names`.
+        """Whether a matched event, as a reader may see it, still has a face and one of `names`.
 
         The kind of face is not compared again: one that was not seen may be a stranger's by now.
         """
@@ -269,21 +271,21 @@ class Condition(BaseModel):
         )
 
     def accepts_direction(self, kind: str, direction: str | None) -> bool:
-        """Whether `direction` fits the hit of a rule; only lines have one."""
+        """Whether the hit of a drawn rule has the wanted `direction`; only lines have one."""
         return kind != "line" or self.direction in ("", direction)
 
     def plain_condition(self) -> Condition:
-        """Only the fields of this class, without those of a rule."""
+        """A copy with only the fields of `Condition`, without those of a notification rule."""
         return Condition.model_construct(**{e: getattr(self, e) for e in Condition.model_fields})
 
     def filled_fields(self) -> list[str]:
-        """The names of the fields that restrict."""
+        """The names of the fields that differ from their defaults, and so restrict the events."""
         fields = Condition.model_fields.items()
         return [name for name, field in fields if getattr(self, name) != field.default]
 
 
 def is_same_name(one: str, other: str) -> bool:
-    """Case and accents do not matter."""
+    """Whether two names are equal, ignoring case and accents."""
     return (name_key(one) or one) == (name_key(other) or other)
 
 

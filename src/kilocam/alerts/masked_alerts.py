@@ -1,4 +1,7 @@
-"""Saved searches match without masks, for operators. Others get only what they could have found."""
+"""Hides matches of saved searches from readers who could not have found them through masks.
+
+Saved searches match without masks, so that operators get all matches.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -14,9 +17,10 @@ from kilocam.events.visibility.audience import load_masks, show_events
 async def drop_hidden_alerts(
     transaction: Transaction, tenant: str, alerts: Sequence[Alert], watches: Mapping[str, Watch]
 ) -> tuple[Alert, ...]:
-    """The alerts that need no colour, word or plate which is hidden from the present audience.
+    """Drop the saved-search matches that rest on a colour, word or plate that masks hide.
 
-    Their events were read for that audience. `watches` has their searches by name.
+    The masks are those of the present audience, for which the events were read. `watches` has the
+    searches by name.
     """
     masks = await load_masks(transaction)
     asked = [(e.event, watches[e.search].condition) for e in alerts if e.event.camera in masks]

@@ -1,4 +1,4 @@
-"""What the matcher and its checks work with."""
+"""The data types of the matcher: conditions in use, matches, and checks."""
 
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -20,22 +20,23 @@ class Watch:
     name: str
     condition: Condition
     title: str = ""
-    """Its name in Health, if that is another one."""
+    """The name under which Health reports its failures; empty if that is `name`."""
     since_us: int = 0
-    """Earlier movements and hours do not count."""
+    """The condition applies from this time on: earlier movements and hits do not match."""
     since_change: int = 0
     """Events count only if they have changed in this transaction, or in a later one."""
     is_for_events: bool = True
-    """False for a rule that gets its occurrences from elsewhere."""
+    """False for a notification rule that the matcher skips: one for problems, for a saved search,
+    or with a description."""
 
     @cached_property
     def labels(self) -> frozenset[str]:
-        """The labels of events in `classes`, or in the implied ones."""
+        """The event labels that the condition's classes stand for; empty if it names none."""
         return frozenset(stored_labels(self.condition.wanted_classes))
 
     @cached_property
     def attributes(self) -> AttributeFilter | None:
-        """Its sounds, states and faces, if it has any."""
+        """The filter for the condition's sounds, states and faces; None if it names none."""
         return self.condition.attribute_filter() or None
 
     @cached_property
@@ -45,7 +46,7 @@ class Watch:
 
 
 class Watches[WatchT: Watch]:
-    """Watches with an index by camera and by group, so that an event meets only its own."""
+    """Watches indexed by camera and group, so that an event is tested only by relevant ones."""
 
     def __init__(self, watches: Iterable[WatchT] = ()) -> None:
         self.all: Final[Sequence[WatchT]] = list(watches)
@@ -66,7 +67,7 @@ class Watches[WatchT: Watch]:
         return bool(self._by_group)
 
     def at(self, camera: str, groups: Collection[str]) -> Collection[WatchT]:
-        """Those that watch a camera."""
+        """The watches that apply to a camera, which is in these groups."""
         by_group = (each for group in groups for each in self._by_group.get(group, ()))
         return dict.fromkeys([*self._everywhere, *self._by_camera.get(camera, ()), *by_group])
 
@@ -78,23 +79,25 @@ class Match:
     watch: Watch
     event: Event
     at_us: int
-    """When the event fitted."""
+    """The moment at which the event met the condition."""
     key: str = ""
-    """Tells it apart if an event can match several times. Empty: the id of the event does."""
+    """Identifies the match if one event can match several times, such as at each line crossing. If
+    it is empty, the event's id does."""
     detail: Mapping[str, str] = field(default_factory=dict)
-    """What a message needs beside the event."""
+    """Facts for the message beside the event, such as the drawn rule that was hit and the
+    direction."""
     times: Sequence[Span] = ()
-    """All times at which it fitted, if a check knows that these are not the whole event."""
+    """All times at which the event met the condition; empty if that is the whole event."""
 
     @property
     def condition(self) -> Condition:
-        """That of its watch."""
+        """The condition that the event matches."""
         return self.watch.condition
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MatchScope:
-    """Where checks find their facts."""
+    """What the checks of one batch share: the transaction, the tenant, its time zone and plates."""
 
     transaction: Transaction
     tenant: str
@@ -102,16 +105,17 @@ class MatchScope:
     """The present time zone of the tenant."""
     plates: LoadPlates
     from_us: int
-    """The caller drops earlier matches, so checks need not read further back."""
+    """The caller drops matches before this time, so checks need not read further back."""
     is_past: bool = False
-    """The events are no news, so states that were worked out later count too."""
+    """Whether past events are matched, as for a preview. States that were computed afterwards then
+    count too."""
 
 
 @dataclass(frozen=True, slots=True)
 class Check:
-    """A test that may need the database, and so gets a whole batch."""
+    """A test of a condition that may need the database, and so runs on a whole batch of matches."""
 
     applies: Callable[[Condition], object]
-    """Whether a condition asks for it."""
+    """Tells whether a condition uses this check."""
     run: Callable[[MatchScope, Sequence[Match]], Awaitable[Iterable[Match]]]
-    """Returns the matches that pass. It may change one, or make several of it."""
+    """Returns the matches that pass. It may change a match, or split it into several."""

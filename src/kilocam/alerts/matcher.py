@@ -1,7 +1,7 @@
 """Applies conditions to events, for notification rules, saved searches, previews and regions.
 
-It has no cursor and stores nothing. `description` is left to the caller, who has the queue.
-Events of imported footage match nothing.
+It has no cursor and stores nothing. A condition's `description` is left to the caller, who queues
+the picture check. Events of imported footage match nothing.
 """
 
 import asyncio
@@ -44,14 +44,17 @@ CHECKS = (
     checks.TIMES,
     checks.IMPORTANT,
 )
-"""They follow `checks.FILTERS`, the cheap ones first."""
+"""The checks that need the database, cheapest first. They run after `checks.FILTERS`."""
 _OUTAGES = (DatabaseUnavailable, FleetUnavailable)
 _MAX_SLOW_CONDITIONS = 2
-"""If more time out, the database is at fault. The caller tries again, and loses nothing."""
+"""If the checks of more conditions than this time out, the database is at fault. The batch then
+fails, and the caller tries again without losing anything."""
 
 
 class Matcher:
-    """A condition whose check fails is reported, and left out for a minute; the others go on.
+    """Matches events against conditions.
+
+    A condition whose check fails is reported in Health and left out for a minute; the others go on.
 
     Args:
         database: has the events, and the groups and time zones of the tenants.
@@ -76,11 +79,12 @@ class Matcher:
         from_us: int = 0,
         at_first_sight: bool = False,
     ) -> list[Match]:
-        """The matches, in the order of the events; raises `EventsUnavailable`.
+        """Match events against watches, with all masks applied; raises `EventsUnavailable`.
 
-        Their time is the newest one of the event, which is when an object has just entered a zone.
-        With `at_first_sight` it is the first one since `from_us`, as suits events that are over.
-        They are for messages, so nothing that a mask hides matches, and the events lack it.
+        The matches are in the order of the events. A match's time is the event's newest moment,
+        such as when an object has just entered a zone. With `at_first_sight` it is the event's
+        first moment since `from_us`, which suits past events. Nothing that a mask hides matches or
+        is returned.
         """
         watches = watches if isinstance(watches, Watches) else Watches(watches)
         if not events or not any(each.is_for_events for each in watches.all):
@@ -107,7 +111,7 @@ class Matcher:
         from_us: int = 0,
         at_first_sight: bool = False,
     ) -> list[Match]:
-        """The same in a transaction of the caller, who decides whether masks apply."""
+        """Like `match`, but in the caller's transaction; the caller decides whether masks apply."""
         groups = {}
         if watches.has_groups:
             cameras = list({each.camera for each in events})
@@ -182,7 +186,7 @@ def _passes_filters(watch: Watch, event: Event) -> bool:
 
 
 async def _try_checks(scope: MatchScope, matches: list[Match]) -> list[Match] | Exception:
-    """The matches that pass all checks; or the error, with the transaction usable again."""
+    """Return the matches that pass all checks; or the error, after undoing the checks."""
     try:
         for check in CHECKS:
             if asking := [each for each in matches if check.applies(each.condition)]:

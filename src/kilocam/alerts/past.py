@@ -12,23 +12,30 @@ from kilocam.events import EventFilter, EventQueries, RuleHitStore
 
 _PAGE = 500
 _TRACK_COST = 3
-"""An event whose track is read counts as this many further ones."""
+"""For the cost of a page: reading an event's track counts as reading this number of further
+events."""
 
 
 @dataclass(frozen=True, slots=True)
 class PastPage:
-    """The matches among some events. An event that spans a pause of the hours comes twice."""
+    """The matches in one page of past events.
+
+    An event that spans a break in the condition's hours is matched twice.
+    """
 
     matches: Sequence[Match]
     cost: int
-    """The work for it, in events."""
+    """The work that this page took, counted in events read."""
     since_us: int
-    """All later events have been judged."""
+    """All events that began after this time have been matched, in this page or earlier ones."""
 
 
 @dataclass(frozen=True, slots=True)
 class PastMatcher:
-    """Reads only a condition's hours: one for nights reads no busy day."""
+    """Matches a condition against stored events.
+
+    It reads only those within the condition's hours.
+    """
 
     matcher: Matcher
     events: EventQueries

@@ -28,15 +28,18 @@ _MAX_LISTED = 20
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RecognisedTargets:
-    """What one user can be told of. Methods take the cameras that a condition watches."""
+    """Tells whether the sounds, states, parcels and faces of a user's condition are set up.
+
+    Methods take the cameras that the condition watches.
+    """
 
     abilities: Sequence[CameraAbility]
     unanswered_cameras: frozenset[str]
-    """Their site has not told what they can do, so they may do everything."""
+    """Cameras whose site has not reported their abilities, so any condition may match there."""
     names: KnownNames
 
     def able_cameras(self, given: Condition, cameras: Collection[str]) -> set[str]:
-        """Those at which an event may fit."""
+        """Those of `cameras` that are set up to recognise what a condition waits for."""
         if not given.implied_classes or names_plates(given, self.names):
             return set(cameras)
         if given.asks_who:
@@ -45,7 +48,7 @@ class RecognisedTargets:
         return able | self.unanswered_cameras.intersection(cameras)
 
     def check(self, given: Condition, before: Condition, cameras: Collection[str]) -> None:
-        """Raise `InvalidField` for an unknown box, state or name that it had not `before`."""
+        """Raise `InvalidField` for an unknown box, state or name, unless it was there `before`."""
         for name in given.names:
             if name not in before.names and not is_known_name(name, given, self.names):
                 near = self.names.find(name)
@@ -57,7 +60,7 @@ class RecognisedTargets:
             _check_box(given, [e for e in self.abilities if e.box and e.camera in cameras])
 
     def warning(self, given: Condition, cameras: Collection[str]) -> str:
-        """Why it misses what it waits for, in the present language; empty if nothing is amiss.
+        """Why a condition cannot match what it waits for, in the present language; else empty.
 
         The condition must have `implied_classes`.
         """
@@ -82,7 +85,7 @@ class RecognisedTargets:
 
 
 def is_known_name(name: str, given: Condition, known: KnownNames) -> bool:
-    """Whether the classes of a condition can have a name. That of a person must be whole."""
+    """Whether a name is known for the condition's classes: a person's full name, or a plate's."""
     if (found := known.find(name)) is None:
         return False
     if found.person_ids and "person" in given.wanted_classes:
@@ -91,12 +94,15 @@ def is_known_name(name: str, given: Condition, known: KnownNames) -> bool:
 
 
 def names_plates(given: Condition, known: KnownNames) -> bool:
-    """Whether a listed plate can fit the names of a condition."""
+    """Whether one of a condition's names belongs to a listed plate, and vehicles can match."""
     return any(e and e.plates for e in map(known.find, given.names)) and _wants_vehicles(given)
 
 
 def may_see_names(given: Condition, known: KnownNames) -> bool:
-    """Without the permission for faces, a user knows only the names of plates."""
+    """Whether a user may see a condition's names.
+
+    Without the right to faces, only plates' names.
+    """
     return bool(known.people.cameras) or all(map(known.find, given.names))
 
 

@@ -49,17 +49,18 @@ _NOT_FUTURE = re.compile(
     r"|stay|crosse|goe|loiter|stop|fire|trigger|exceed)s)\b)"
     r".*\b\w{3,}ed\b"
 )
-"""With these words, "tell me when" asks about the past or the present."""
+"""Matches the words with which "tell me when" asks about the past or present, not for an alert."""
 _AWAITED = re.compile(
     r"(?!.*\b(?:was|were|did|had|yesterday|ago)\b)(?=.*\b(?:no|nobody|noone|nothing|not|empty)\b)"
     r".*\b(?:by (?:\d|noon|mid)|(?:for|in) (?:[\w ]{1,20} )?(?:minute|hour|day)s?\b(?<!the day))"
 )
-"""An absence needs the perfect: "tell me if nobody has been here for an hour"."""
+"""Matches a request for an absence, which may sound like the past: "tell me if nobody has been here
+for an hour"."""
 _MAX_NAME_LENGTH = 100
 
 
 def asks_for_alert(question: str) -> bool:
-    """Whether a question in lower case asks to be told of something that will happen."""
+    """Whether a question in lower case asks to be notified of something that will happen."""
     found = _REQUEST.match(question)
     if found is None:
         return bool(_REQUEST_AT_END.match(question))
@@ -69,7 +70,7 @@ def asks_for_alert(question: str) -> bool:
 
 
 def alert_condition(text: str) -> tuple[str, bool]:
-    """Return what an alert waits for, and whether the text is a request such as "tell me when"."""
+    """Strip words such as "tell me when" from a text; return the rest, and whether it had them."""
     plain = normalise_characters(text).lower()
     if found := _REQUEST.match(plain):
         return plain[found.end() :].strip(), True
@@ -79,7 +80,7 @@ def alert_condition(text: str) -> tuple[str, bool]:
 
 
 def name_alert(text: str) -> str:
-    """Return a name for the alert of a sentence: what it waits for, as it was typed."""
+    """Name the notification rule that a sentence asks for: what it waits for, as it was typed."""
     typed, condition = normalise_characters(text), alert_condition(text)[0]
     at = max(typed.lower().rfind(condition), 0)
     name = "".join(filter(str.isprintable, typed[at : at + len(condition)])).strip(" .!?")

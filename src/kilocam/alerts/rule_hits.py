@@ -1,4 +1,4 @@
-"""The check for `rules`: an event matches once for each hit of a drawn rule.
+"""The matcher's check for `rules`: an event matches once for each hit of a named drawn rule.
 
 Hits are written in the transaction that changes their events, so they need no cursor of their own.
 A crowd's hit has no event. It belongs to each event that was in view then, under one key.
@@ -35,7 +35,10 @@ async def _split_into_hits(scope: MatchScope, matches: Sequence[Match]) -> list[
 
 
 def _with_hit(match: Match, hit: Row) -> Match:
-    """The key leaves the exact time out, because a later window can move it."""
+    """The match for one hit of a drawn rule.
+
+    Its key lacks the exact time, which may still change.
+    """
     owner = match.event.camera if hit["kind"] == "crowd" else hit["owner"]
     number = hit["at_us"] // MINUTE_US if hit["kind"] in GROUP_RULE_KINDS else hit["ordinal"]
     detail = {name: hit[name] for name in ("rule", "kind", "direction") if hit[name]}

@@ -13,7 +13,7 @@ _EITHER_COLOUR = rf"{_COLOUR}.* or .*{_COLOUR}"
 
 
 def find_plate(query: SearchQuery) -> str:
-    """Return the plate that the words or the one phrase of a search are, or an empty text."""
+    """Return the number plate that a search's words or single phrase spell; else an empty text."""
     text = " ".join(word for word in query.words if word not in COLOURS)
     if query.phrases:
         text = " ".join(query.phrases[0].runs) if len(query.phrases) == 1 else ""
@@ -21,7 +21,7 @@ def find_plate(query: SearchQuery) -> str:
 
 
 def find_plate_keys(query: SearchQuery, condition: str) -> list[str]:
-    """Return the key of the plate that a search names, and the keys near it."""
+    """Return the lookup key of the plate that a search names, and of plates one character off."""
     if key := plate_key(find_plate(query)):
         return [key, *sorted(near_keys(key))]
     is_any = names_plates(condition) and not query.phrases and COLOURS.issuperset(query.words)

@@ -17,7 +17,8 @@ from kilocam.events.types import event_from_row
 _SQL = load_event_queries("kilocam.alerts", "surroundings.sql")
 
 STILL_US = 35 * SECOND_US
-"""A still object is reported every 30 s, so it may be there for so long after its event's end."""
+"""A still object is reported only every 30 s, so it counts as present for this time after its
+event's end."""
 
 
 async def _keep_with_neighbours(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
@@ -62,7 +63,10 @@ def find_times_together(
     *,
     is_counted: Callable[[Event], bool],
 ) -> list[Span]:
-    """The times, each of `min_seconds` at least, in which an object had the wanted neighbours."""
+    """The times in which an object was in view with the others that a condition demands.
+
+    Each of them lasts at least the condition's `min_seconds`.
+    """
     others = [
         each
         for each in neighbours

@@ -1,4 +1,4 @@
-"""Saved searches and their alerts."""
+"""Saved searches and their matches, which the API calls alerts."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -14,18 +14,21 @@ from kilocam.events.types import Event
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SavedSearch:
-    """A stored condition without a receiver."""
+    """A stored condition that collects its matches.
+
+    Unlike a notification rule, it has no receiver.
+    """
 
     name: str
     query: str
-    """The sentence that it was read from, if any."""
+    """The sentence from which the condition was read; empty if it was given as fields."""
     condition: Condition
     created_us: int = field(default=0, compare=False)
     note: str = field(default="", compare=False)
-    """What it does not check; only known when it is saved."""
+    """A remark on what the search cannot check. It is returned when saving, and is not stored."""
 
     def is_visible(self, cameras: Sequence[NamedCamera], permitted: frozenset[str]) -> bool:
-        """Whether it names none of a tenant's `cameras` that are not `permitted`.
+        """Whether the search names only `permitted` ones of the tenant's `cameras`.
 
         Its text counts too: it may have been saved before a camera had its name.
         """
@@ -37,30 +40,30 @@ class SavedSearch:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Alert:
-    """An event that matches a saved search."""
+    """A match of a saved search: one event that fits it, as `/v1/alerts` lists it."""
 
     number: int
-    """Alerts are numbered in the order in which they are found."""
+    """The match's number. Matches are numbered in the order in which they are found."""
     search: str
     event: Event
     at_us: int
     """When the match was found."""
     not_checked: bool = False
-    """The search has a description, and no model has judged the picture in time."""
+    """Whether the search has a description, and no model judged the picture in time."""
     checked_box: Box | None = None
-    """Where a model has looked. Whoever may not see this area must not get the alert."""
+    """The area that a vision model has judged. Whoever may not see it must not get this match."""
     detail: Mapping[str, str] = field(default_factory=dict)
-    """As in `Match`."""
+    """Facts beside the event, such as the drawn rule that was hit and the direction."""
 
     @property
     def event_hash(self) -> str:
-        """Names its event among those of all regions."""
+        """An id for the event that is unique among all regions."""
         return str(uuid5(NAMESPACE_OID, f"{self.event.camera}/{self.event.id}"))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AlertReference:
-    """All that the central server stores of a region's alert."""
+    """What the central server stores of a saved-search match whose event stays in a region."""
 
     number: int
     search: str

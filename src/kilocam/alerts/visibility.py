@@ -1,4 +1,4 @@
-"""The saved searches and alerts that a caller may see."""
+"""The saved searches, and their matches, that a caller may see."""
 
 from collections.abc import Sequence
 
@@ -28,7 +28,7 @@ async def visible_searches(
 async def visible_alerts(
     searches: SavedSearchStore, cameras: CameraLookup, caller: Caller, alerts: Sequence[Alert]
 ) -> Sequence[Alert]:
-    """The alerts whose event, face, checked picture and search the caller may see."""
+    """The saved-search matches whose event, face, checked picture and search the caller may see."""
     alerts = [
         each
         for each in await cameras.redact_results(caller, alerts)

@@ -14,22 +14,22 @@ from kilocam.core.database import Transaction
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 
 _MAX_WATCHES = 100_000
-"""Of all tenants."""
+"""Maximum number of cached conditions, of all tenants together."""
 _REPORT_S = 120
 Json = Mapping[str, Any]
-"""`Any`: stored JSON."""
+"""A condition as stored JSON; `Any`, because its values have many types."""
 _log = logging.getLogger(__name__)
 
 
 def report_condition(tenant: str, name: str, problem: str) -> None:
-    """Show in Health for a while that an alert does not work."""
+    """Show in Health for two minutes that a notification rule or saved search does not work."""
     subject = f"checking the alert {name}"
     failure = LastingFailure(TASK_FAILING, "outputs", subject, tenant=tenant, after_s=0)
     failure.report(problem, valid_s=_REPORT_S)
 
 
 def report_failed_check(tenant: str, name: str, effect: str, error: Exception) -> None:
-    """The same for an error, which also goes to the log."""
+    """Log the error of a condition's check, and show it in Health with its `effect`."""
     _log.error("tenant %s: alert %r failed", tenant, name, exc_info=error)
     cause = str(error) if isinstance(error, KilocamError) else "the log has the traceback"
     report_condition(tenant, name, f"{effect}, as its check failed: {cause}")
@@ -51,7 +51,7 @@ def known_fields(stored: Json, fields: Collection[str]) -> dict[str, Any]:
 
 
 def parse_condition(stored: Json) -> Condition:
-    """Raises `ConfigError` or `ValueError` instead of giving a part of it."""
+    """Parse a stored condition whole, or raise `ConfigError` or `ValueError`."""
     return Condition.model_validate(known_fields(stored, Condition.model_fields))
 
 
@@ -64,7 +64,9 @@ class _Loaded[WatchT: Watch]:
 
 
 class WatchCache[WatchT: Watch]:
-    """Parses each row once. A row that cannot be read is left out, and shows in Health.
+    """Caches the stored conditions of each tenant as watches, and parses each row only once.
+
+    A row that cannot be read is left out, and shows in Health.
 
     Args:
         version_sql: gives a text that changes with the rows of the tenant $1.
@@ -79,7 +81,7 @@ class WatchCache[WatchT: Watch]:
         self._tenants = Cache[str, _Loaded[WatchT]](_MAX_WATCHES)
 
     async def load(self, transaction: Transaction, tenant: str) -> Watches[WatchT]:
-        """The present watches; the same object while none changes."""
+        """Load a tenant's watches. The result is the same object until one of them changes."""
         loaded = self._tenants.get(tenant) or _Loaded()
         version = await transaction.fetchval(self._version_sql, tenant)
         if version != loaded.version:

@@ -1,7 +1,8 @@
 """The columns of an event, as fragments for all queries that read or write whole events.
 
 `columns.sql` has the fragments. One with `@name` or `@parameter` is repeated for each of the
-`EventAttributes`, with commas between. An attribute is stored as text, its words joined by spaces.
+`EventAttributes`, with commas between. An attribute is stored as text, with its words joined by
+spaces.
 """
 
 import re
@@ -13,7 +14,8 @@ from kilocam.events.kinds.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBU
 
 _PLACEHOLDER = re.compile("@name|@parameter")
 _FIRST_PARAMETER = 17
-"""Attributes follow the other parameters of `insert_contributions`."""
+"""Number of the first attribute's SQL parameter; the attributes follow a contribution's other
+columns."""
 
 
 def load_event_queries(
@@ -47,7 +49,7 @@ def _for_each_attribute(fragment: str, sql: str) -> str:
 
 
 def encode_attributes(source: EventAttributes) -> list[str]:
-    """The values of the attributes' columns."""
+    """The attributes of an event or contribution as the texts that their columns store."""
     return [
         getattr(source, name) if kind is str else " ".join(getattr(source, name))
         for name, kind in ATTRIBUTES.items()

@@ -1,4 +1,4 @@
-"""Contributions of windows to events, and rebuilding events from them.
+"""Stores contributions and rebuilds events. A contribution is what one window adds to an event.
 
 An event is computed from all contributions with its id. So the same windows give the same rows, in
 whatever order and however often they are written. Corrections and erasures are applied here too, so
@@ -24,9 +24,10 @@ _SQL = load_event_queries()
 _CORRECTED_SQL = load_queries("kilocam.events", "corrected_events.sql")
 
 EVENTS_TOPIC = "insights"
-"""Outbox topics are `insights.<camera>`."""
+"""The outbox topic of event changes; the camera's id is appended, as in `insights.<camera>`."""
 _LAST_S = 60
-"""A still object adds a contribution in this time, even if some pictures miss it."""
+"""To continue tracking after a restart, a camera's last contributions of this many seconds are
+loaded. Even a still object adds one within this time."""
 
 
 class ContributionKind(StrEnum):
@@ -38,14 +39,14 @@ class ContributionKind(StrEnum):
     BACKFILL = "sought"
     """Detections of a backfill, for classes that live analysis had disabled."""
     STATE = "state"
-    """Of a taught box."""
+    """The state that a classifier sees in a state box, such as "gate open"."""
     CAMERA = "camera"
     HEALTH = "health"
     EXTERNAL = "external"
 
 
 _OF_OBJECTS = (ContributionKind.DETECTION, ContributionKind.BACKFILL, ContributionKind.CAMERA)
-"""Only their events can be corrected."""
+"""The kinds of contribution that report objects. Only their events can be corrected by users."""
 
 
 async def replace_contributions(
@@ -107,7 +108,10 @@ async def add_contributions(
 def _renew_arrivals(
     events: Sequence[Row], added: Sequence[tuple[Window, Contribution]]
 ) -> list[Row]:
-    """A parked thing that moves arrives again, so no earlier mark in Review covers it."""
+    """Clear the arrival of each parked vehicle, cycle or bag that moves again.
+
+    The event then counts as newly stored, so Review shows it even if it was marked as seen before.
+    """
     moved_us = {
         each.event_id: each.last_us
         for _, each in added
@@ -131,7 +135,10 @@ async def _find_corrected(
 def _with_enrichments(
     added: Sequence[tuple[Window, Contribution]], events: Sequence[Row]
 ) -> list[tuple[Window, Contribution]]:
-    """Copy the enrichments of events into new contributions, which may replace all others."""
+    """Copy an event's plate, tags and face into its new contributions.
+
+    The new contributions may replace all earlier ones, and the event would lose these otherwise.
+    """
     rows = {row["id"]: row for row in events if row["plate"] or row["tags"] or row["face"]}
 
     def complete(each: Contribution) -> Contribution:
@@ -194,7 +201,7 @@ async def _rebuild_events(
 
 
 async def _drop_picture_results(transaction: Transaction, tenant: str, ids: Sequence[str]) -> None:
-    """Delete embeddings, which are found by their label, and the answers of the vision model."""
+    """Delete the embeddings and picture checks of events whose class changed or that are gone."""
     await transaction.execute(_SQL["drop_likeness"], tenant, ids, None, earliest_row_us(ids))
     await transaction.execute(_SQL["drop_picture_checks"], tenant, ids, earliest_row_us(ids))
 
@@ -213,12 +220,15 @@ async def _withdraw(transaction: Transaction, tenant: str, gone: Sequence[Row]) 
 
 
 def _classes(events: Sequence[Row]) -> dict[str, list[str]]:
-    """By id: all classes that an event has had; the present one is the last."""
+    """For each event id, all classes that the event has had; the present one is the last."""
     return {row["id"]: [*row["former_classes"], row["label"]] for row in events}
 
 
 def _moves(events: Sequence[Row]) -> dict[str, list[list[int]]]:
-    """By id: the moves that Review has shown. An event that has not stood yet is one move."""
+    """For each vehicle, cycle or bag, the times in which it moved, as stored before the rebuild.
+
+    One that has never stood still has a single move, as long as its event.
+    """
     return {
         row["id"]: row["moves"] or [[row["start_us"], row["end_us"], row["arrived"]]]
         for row in events
@@ -299,7 +309,11 @@ def _change(tenant: str, row: Row, kind: ChangeKind) -> EventChange:
 async def rename_events(
     transaction: Transaction, tenant: str, new_ids: dict[str, str], by_us: int
 ) -> None:
-    """Withdraw events whose contributions have got new ids and times, and publish them anew."""
+    """Replace events by copies with new ids, after their footage was shifted by `by_us` in time.
+
+    The contributions have the new ids already. The old events are withdrawn, and the new ones
+    published.
+    """
     old, new = sorted(new_ids), sorted(new_ids.values())
     before = await transaction.fetch(_SQL["drop_events"], tenant, old, earliest_row_us(old))
     moved = [

@@ -1,4 +1,4 @@
-"""Takes erased time out of contributions: of stored ones, and of all that are written later."""
+"""Removes erased time ranges from contributions, both stored ones and those written later."""
 
 from collections.abc import Collection, Sequence
 from dataclasses import replace
@@ -16,7 +16,7 @@ Placed = tuple[Window, Contribution]
 
 
 async def load_erasure_version(database: TenantDatabase, tenant: str) -> str:
-    """For the keys of caches: it changes when an erasure of the tenant begins or ends."""
+    """A text for cache keys that changes whenever an erasure of the tenant begins or ends."""
     async with event_transaction(database, tenant, replica=True) as transaction:
         return str(await transaction.fetchval(_SQL["erasure_version"], tenant))
 
@@ -24,7 +24,7 @@ async def load_erasure_version(database: TenantDatabase, tenant: str) -> str:
 async def leave_out_erased(
     transaction: Transaction, tenant: str, added: Sequence[Placed]
 ) -> Sequence[Placed]:
-    """What may be stored of some contributions."""
+    """Return new contributions without the parts that lie in erased time ranges."""
     if not added:
         return added
     erasures = await transaction.fetch(
@@ -53,13 +53,13 @@ def _may_be_enriched_from(contribution: Contribution, span: Span) -> bool:
 
 
 async def mark_erased_events(transaction: Transaction, tenant: str, ids: Collection[str]) -> None:
-    """From now on the database refuses captions, plates, tags and faces for these events."""
+    """Mark events as partly erased: from now on they get no caption, plate, tags or face."""
     if ids:
         await transaction.execute(_SQL["mark_events"], tenant, sorted(ids))
 
 
 def cut_out(window: Window, contribution: Contribution, span: Span) -> Placed | None:
-    """A contribution without what it has from a time; None if nothing is left."""
+    """Remove from a contribution what lies in an erased `span`; None if nothing is left."""
     if contribution.last_us < span.start_us or contribution.first_us >= span.end_us:
         return window, contribution
     boxes = [e for e in contribution.boxes if not span.start_us <= e.at_us < span.end_us]
@@ -76,7 +76,7 @@ def cut_out(window: Window, contribution: Contribution, span: Span) -> Placed | 
 
 
 def _shorten_period(window: Window, period: Contribution, span: Span) -> Placed | None:
-    """A state or a fault has boxes only at its ends. It keeps the time up to the erasure's edge."""
+    """Cut an erased span off the start or end of a state or fault, which has boxes only there."""
     first, last = period.boxes[0], period.boxes[-1]
     if first.at_us >= span.start_us:
         first = replace(first, at_us=span.end_us)

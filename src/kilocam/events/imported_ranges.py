@@ -1,4 +1,6 @@
-"""The times of footage from files. Its events are no news, and their age counts from the import.
+"""Records which times of a camera's footage were imported from video files.
+
+Events in these times cause no notifications, and their retention counts from the import.
 
 A range is stored before its footage is analysed, so writers of events know nothing of imports.
 """
@@ -39,11 +41,14 @@ class ImportedExtent:
     start_us: int
     end_us: int
     last_start_us: int
-    """Start of the last stretch without a gap."""
+    """Start of the camera's last imported range without a gap."""
 
 
 class ImportedRanges:
-    """All methods raise `EventsUnavailable` if the database does not answer."""
+    """Stores and reads the imported time ranges of cameras.
+
+    All methods raise `EventsUnavailable` if the database does not answer.
+    """
 
     def __init__(self, database: TenantDatabase) -> None:
         self._database = database
@@ -51,7 +56,7 @@ class ImportedRanges:
     async def add(
         self, key: CameraKey, spans: Iterable[Span], imported_us: int | None = None
     ) -> None:
-        """Note times as imported, by default now, and request partitions for their first days."""
+        """Store time spans as imported, by default now, and request their days' partitions."""
         parts = [part for span in merge_spans(spans) for part in _split_by_day(span)]
         async with locked_transaction(self._database, key) as transaction:
             for part in parts:
@@ -64,12 +69,12 @@ class ImportedRanges:
                 await request_partitions(self._database, day)
 
     async def remove(self, key: CameraKey, span: Span) -> None:
-        """Forget a time, as its footage has moved."""
+        """No longer count a time span as imported, because its footage was moved in time."""
         async with locked_transaction(self._database, key) as transaction:
             await transaction.execute(_SQL["remove"], *key, span.start_us, span.end_us)
 
     async def spans(self, key: CameraKey, from_us: int, to_us: int) -> list[Span]:
-        """The imported parts of a time, in order."""
+        """The parts of a time range in which a camera's footage is imported, in order."""
         rows = await fetch_event_rows(
             self._database, _SQL["spans"], key.tenant, key.camera, from_us, to_us
         )
@@ -101,7 +106,7 @@ class ImportedRanges:
     async def extents(
         self, tenant: str, cameras: Collection[str] | None = None
     ) -> dict[str, ImportedExtent]:
-        """By camera, for those with imported footage."""
+        """The first and last imported time of each camera that has imported footage."""
         ids = None if cameras is None else list(cameras)
         rows = await fetch_event_rows(self._database, _SQL["extents"], tenant, ids)
         return {
@@ -114,7 +119,7 @@ class ImportedRanges:
     async def of_events(
         self, tenant: str, events: Sequence[Event | WithdrawnEvent]
     ) -> dict[str, ImportedRange]:
-        """See `load_event_ranges`."""
+        """For each of these events that began in imported footage, that range, by event id."""
         if not events:
             return {}
         async with event_transaction(self._database, tenant) as transaction:
@@ -124,7 +129,7 @@ class ImportedRanges:
 async def load_event_ranges(
     transaction: Transaction, tenant: str, events: Sequence[Event | WithdrawnEvent]
 ) -> dict[str, ImportedRange]:
-    """By id, the ranges of those events that began in imported footage."""
+    """For each of these events that began in imported footage, that range, by event id."""
     columns = ([getattr(each, name) for each in events] for name in ("id", "camera", "start_us"))
     rows = await transaction.fetch(_SQL["of_events"], tenant, *columns)
     return {
@@ -133,7 +138,7 @@ async def load_event_ranges(
 
 
 async def load_last_imports(transaction: Transaction, tenant: str) -> dict[int, int]:
-    """By the start of each day with imported footage: the time of its last import."""
+    """For each UTC day with imported footage, by its start: when footage was last imported."""
     rows = await transaction.fetch(_SQL["last_imports"], tenant)
     return {row["day_us"]: row["imported_us"] for row in rows}
 

@@ -1,4 +1,7 @@
-"""The moves of vehicles, cycles and bags. One event can hold an arrival, a stay and a departure."""
+"""Moves: the times in which a vehicle, cycle or bag was moving.
+
+One event can hold an arrival, a stay and a departure, and so two moves.
+"""
 
 from dataclasses import replace
 
@@ -8,9 +11,11 @@ from kilocam.core.units import SECOND_US
 from kilocam.events.types import Event, Move
 
 STAY_RULE_KINDS = ("left_object", "loitering")
-"""A hit of these rules counts as a move of one moment, so a bag that is left makes an incident."""
+"""A hit of these drawn rules counts as a move without duration, so that a bag that is left makes an
+incident although it does not move."""
 _UNDECIDED_US = 10 * SECOND_US
-"""A new thing can count as parked for this time, until it has clearly moved."""
+"""A newly detected thing may count as parked for this time before its movement is clear. A move
+that begins that early is no departure from a parking place."""
 
 
 def is_parked_thing(event: Event) -> bool:
@@ -26,7 +31,10 @@ def has_only_stood(event: Event) -> bool:
 
 
 def split_moves(event: Event) -> list[Event]:
-    """A copy of an event for each of its moves, with the times of that move; or else the event."""
+    """Split an event into one copy for each move, with that move's times.
+
+    An event without moves is returned unchanged.
+    """
     if event.whole or not event.moves:
         return [event]
     whole = Move(event.start_us, event.end_us)
@@ -37,22 +45,22 @@ def split_moves(event: Event) -> list[Event]:
 
 
 def move_at(event: Event, at_us: int) -> Event:
-    """The copy of `split_moves` that begins nearest to a time."""
+    """The copy of an event for the move that begins nearest to `at_us`; see `split_moves`."""
     return min(split_moves(event), key=lambda each: abs(each.start_us - at_us))
 
 
 def whole_event(event: Event) -> Event:
-    """A copy of `split_moves` with the times under which it is stored."""
+    """Undo `split_moves`: give the copy for one move the times of the whole stored event."""
     if event.whole is None:
         return event
     return replace(event, start_us=event.whole.start_us, end_us=event.whole.end_us, whole=None)
 
 
 def sets_off(event: Event) -> bool:
-    """Whether it is a copy of `split_moves` whose thing was parked before."""
+    """Whether this copy for one move is a departure: the thing was parked before it."""
     return event.whole is not None and event.start_us > event.whole.start_us + _UNDECIDED_US
 
 
 def stops(event: Event) -> bool:
-    """Whether it is a copy of `split_moves` whose thing was parked afterwards."""
+    """Whether this copy for one move is an arrival: the thing was parked after it."""
     return event.whole is not None and event.end_us < event.whole.end_us

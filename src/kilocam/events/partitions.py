@@ -4,7 +4,8 @@ Only the control process may create tables. It creates partitions `DAYS_AHEAD` d
 it may be down that long. A camera with a wrong clock can date footage to any day. The writer of
 such a window requests the partition through the outbox (`request_partitions`).
 
-An old day with recently imported footage is not dropped. It loses all its other rows instead.
+An old day with recently imported footage is not dropped. Its rows that are not from the import are
+deleted instead.
 """
 
 import logging
@@ -41,26 +42,31 @@ _TIME_COLUMNS = {
     "window_count": "hour", "stage_count": "hour", "window_state_folded": "hour", "rule_hit": "at",
     "picture_check": "at",
 }  # fmt: skip
-"""The other tables are partitioned by `start`."""
+"""The time column by which a table is partitioned, if it is not `start`."""
 _LEAD_US = {"event": 0, "unsought": 5 * MINUTE_US}
-"""How long a row can begin before its footage, unless that is an hour or a window."""
+"""By table: how much earlier than its footage a row's time can be. For tables that are not listed
+it is an hour (hourly sums) or one window."""
 _WINDOW_LEAD_US = 2 * SECOND_US
 ClearedPartitions = dict[tuple[SchemaLocation, str], str]
-"""Those that have only rows of imports left, so that they are not read again each hour."""
+"""The expired partitions that hold only imported rows now, so that the hourly clean-up need not
+read them again."""
 KEEP_PICTURES_US = 7 * DAY_US
 """How long the motion and the boxes of analysed pictures are stored at least."""
 DAYS_BEHIND = 1
-"""Windows arrive up to an hour late, and a tracked object may have begun earlier."""
+"""Number of past days whose partitions are created too. Windows arrive up to an hour late, and a
+tracked object may have begun earlier."""
 DAYS_AHEAD = 4
 PARTITION_REQUEST_TOPIC = "insight-day"
 """Outbox topic of requests for partitions."""
 MAX_REQUESTED_DAYS = 3
-"""At once, as live events wait behind them in the outbox. Analysis requests the rest."""
+"""An import requests partitions for at most this number of days at once, because live events wait
+behind the requests in the outbox. Analysis requests the rest when it needs them."""
 DROP_WAIT_MS = 200
 """Time limit for the lock to drop a partition. Readers and writers of events wait that long at
 most."""
 _ROOM_FOR_UPDATES = "set (fillfactor = 45)"
-"""All rows of a page change in one statement. With room beside them, no index is written."""
+"""Leaves over half of each page free, because one statement updates all its rows. The new row
+versions then fit on the same page, and no index has to be written."""
 _ANALYZE_RARELY = "set (autovacuum_analyze_scale_factor = 0.5)"
 _TUNING = {
     "window_count": _ROOM_FOR_UPDATES,
@@ -77,7 +83,8 @@ _TUNING = {
     ]),
     "contribution": f"{_ANALYZE_RARELY}, alter box set statistics 0, alter sights set statistics 0",
 }  # fmt: skip
-"""Settings that partitions do not inherit. A partition with a storage parameter is left alone."""
+"""Storage and statistics settings for each new partition, which Postgres does not inherit from the
+table. A partition that has a storage parameter already is left alone."""
 _log = logging.getLogger(__name__)
 _FIRST, _LAST = date(1970, 1, 1), date(2999, 12, 31)
 
@@ -105,7 +112,7 @@ def valid_days(times_us: Iterable[int]) -> list[date]:
 
 @lru_cache(maxsize=64)
 def _valid_day(since_1970: int) -> date | None:
-    """Cached, because hundreds of windows a second are nearly all of one day."""
+    """The date of a day number. It is cached, because nearly all windows are of the same day."""
     if not 0 <= since_1970 <= (_LAST - _FIRST).days:
         return None
     return _FIRST + timedelta(days=since_1970)
@@ -193,7 +200,7 @@ async def drop_old_pictures(control: ControlDatabase, now_us: int) -> None:
 
 
 async def _cut_states(control: ControlDatabase, before_us: int) -> None:
-    """Move the states that last beyond the days which end before a time to the day after."""
+    """Before old days are dropped, let state events that outlast them begin on the next day."""
     for location in await control.schema_locations():
         with suppress(NoPartition):  # the database was off on that day
             async with control.all_tenants(location) as transaction:

@@ -1,7 +1,8 @@
 """Phrases in quotation marks, which a text must contain word for word.
 
-Between letters and digits a space, a dash or nothing are equal: "ABC 123", "ABC-123" and "ABC123"
-are the same. A phrase that may be a number plate can have gaps anywhere, and O for 0 and I for 1.
+Between a letter and a digit, a space, a dash and no gap all count as the same: "ABC 123", "ABC-123"
+and "ABC123" are the same. A phrase that may be a number plate can have gaps anywhere, and O for 0
+and I for 1.
 """
 
 import itertools
@@ -16,16 +17,17 @@ _QUOTED = re.compile(r'"([^"]*)"|[“„]([^“”]*)[“”]')
 _RUN = re.compile(r"[^\W\d_]+|\d+")
 _MAX_PHRASES = 4
 _MAX_JOINTS = 4
-"""Joints that are expanded into all spellings; no number plate has more."""
+"""Maximum number of gaps in a phrase that are tried as space, dash and nothing. No number plate has
+more."""
 _ALIKE = {"o": "o0", "0": "o0", "i": "i1", "1": "i1"}
 _MIN_GROUP_LENGTH = 3
-"""Too many texts contain a shorter group of a plate."""
+"""A part of a plate with fewer characters is not searched for alone: too many texts contain it."""
 _MAX_GROUP_SPELLINGS = 16
 
 
 @dataclass(frozen=True, slots=True)
 class Phrase:
-    """A sequence of runs of letters and runs of digits."""
+    """A quoted phrase, split into its runs of letters and its runs of digits."""
 
     runs: tuple[str, ...]
 
@@ -88,7 +90,7 @@ def extract_phrases(text: str) -> tuple[str, tuple[Phrase, ...]]:
 
 
 def _plate_spellings(plate: str) -> Iterator[str]:
-    """Words of which a text has one, if it is the plate with up to two gaps."""
+    """Search terms of which a text has one if it spells the plate with up to two gaps."""
     for first, second in itertools.combinations_with_replacement(range(len(plate)), 2):
         groups = [each for each in (plate[:first], plate[first:second], plate[second:]) if each]
         rare = [each for each in groups if len(each) >= _MIN_GROUP_LENGTH and not each.isalpha()]
@@ -102,5 +104,5 @@ def _plate_spellings(plate: str) -> Iterator[str]:
 
 
 def _joint(before: str, run: str) -> bool:
-    """Whether the boundary is between letters and digits."""
+    """Whether one of two neighbouring runs is letters and the other digits."""
     return before.isdigit() != run.isdigit()

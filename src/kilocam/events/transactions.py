@@ -33,7 +33,7 @@ async def use_custom_plans(transaction: Transaction, candidates: int = 100) -> N
 async def event_transaction(
     database: TenantDatabase, tenant: str, *, replica: bool = False
 ) -> AsyncIterator[Transaction]:
-    """A tenant's transaction that raises `EventsError`; `replica` is as `for_reading`."""
+    """A tenant's transaction that raises `EventsError`. With `replica`, a replica may serve it."""
     begin = database.for_reading if replica else database.for_tenant
     with map_event_errors():
         async with begin(tenant) as transaction:

@@ -1,4 +1,4 @@
-"""The scores from which the detector's class is told as a fact, in stories and in answers."""
+"""The scores from which stories and answers state a detected class as a fact."""
 
 import math
 
@@ -17,23 +17,24 @@ from kilocam.events.types import Event
 
 _COMMON_SCORE, _RARE_SCORE = 0.5, 0.7
 _GLIMPSE_SCORE = 0.8
-"""For less than a second, leaves and lightning also look like a person."""
+"""A person seen for under a second needs this score: leaves and lightning can look like one."""
 SURE_SCORES = {
     **dict.fromkeys((UNKNOWN, CYCLIST), 0.0),  # a cyclist is two objects that moved together
     **dict.fromkeys(("person", "car", VEHICLE, "bicycle", "cycle"), _COMMON_SCORE),
     **dict.fromkeys(("truck", "motorcycle", "cat", "dog", ANIMAL), _RARE_SCORE),
 }
-"""By class or group. The others are so rare that no score is enough."""
+"""The score from which a class or group counts as certain. Classes that are not listed are so rare
+that no score is enough."""
 
 
 def is_unsure(event: Event) -> bool:
-    """Whether its class is no fact until somebody has checked its picture."""
+    """Whether a detected object's score is too low to state its class without a picture check."""
     is_detected = event.source is EventSource.ANALYSIS and event.shows_object
     return is_detected and event.score < SURE_SCORES.get(event.label, math.inf)
 
 
 def sure_label(event: Event) -> str:
-    """What a story may call it: its class, its group such as `vehicle`, or else nothing."""
+    """The name that a story may use for an event: its class, a group such as `vehicle`, or none."""
     if event.source is not EventSource.ANALYSIS or not event.shows_object:
         return "" if event.label == TEXT else event.label
     is_glimpse = event.end_us - event.start_us < SECOND_US and event.score < _GLIMPSE_SCORE
@@ -46,6 +47,6 @@ def sure_label(event: Event) -> str:
 
 
 def is_weak(event: Event) -> bool:
-    """Whether it may be no object at all, but a part of another; such events count least."""
+    """Whether an event has a rare class and a low score, so may be part of another object."""
     is_rare = SURE_SCORES.get(event.label, _RARE_SCORE) > _COMMON_SCORE
     return event.shows_object and is_rare and event.score < _RARE_SCORE

@@ -23,7 +23,7 @@ _SQL = load_queries("kilocam.events", "window_pictures.sql")
 ANALYSED = "analysed"
 """The outcome of a window that was not skipped."""
 MAX_BOXES = 40
-"""Of one picture; those with the highest scores are stored."""
+"""Maximum number of boxes stored for one picture; those with the highest scores are kept."""
 _SCALE = 1000
 """Places and scores are stored in thousandths."""
 _SAME_PICTURE_US = 20_000
@@ -31,23 +31,23 @@ _EARLY_PICTURE_US = 100_000
 """A window's first picture may be a little before its start."""
 _NEXT_WINDOW_US = 3 * SECOND_US
 _DEFLATE_BITS = -11
-"""No header, and a small history: setting up the usual one takes longer than compressing."""
+"""Raw deflate with a 2 kB window: setting up the usual 32 kB takes longer than compressing."""
 _MAX_SAMPLED = 20_000
 _VERDICTS = {each.value: each for each in Verdict}
 _MISSED = "missed"
-"""Ways are stored as boxes with this verdict, which earlier releases leave out."""
+"""The pseudo verdict under which a picture's unexplained movements are stored among its boxes."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StoredWindow:
-    """What became of a window."""
+    """A stored window: whether it was analysed or why it was skipped, and its analysed pictures."""
 
     start_us: int
     end_us: int
     outcome: str
     """`ANALYSED`, or a `SkipReason`."""
     pictures: Sequence[AnalysedPicture] | None
-    """None if they are no longer kept, or an earlier release has analysed the window."""
+    """The analysed pictures; None if they are not stored, or no longer."""
 
 
 async def save_pictures(
@@ -113,7 +113,10 @@ async def find_motion(
 
 
 def _move_back(earlier: StoredWindow, later: StoredWindow) -> tuple[StoredWindow, StoredWindow]:
-    """Analysis stores the later pictures of a window without objects with the next window."""
+    """Move to the earlier window those of its pictures that were stored with the later one.
+
+    Analysis does that with the later pictures of a window without objects.
+    """
     border_us = later.start_us - _EARLY_PICTURE_US
     moved = [e for e in later.pictures or () if earlier.start_us <= e.at_us < border_us]
     if not (moved and earlier.pictures and later.pictures):
@@ -126,7 +129,7 @@ def _move_back(earlier: StoredWindow, later: StoredWindow) -> tuple[StoredWindow
 
 
 def _is_implied(result: WindowResult) -> bool:
-    """Whether `_pictures_of` needs no row."""
+    """Whether a window needs no row of pictures: it has none, or one without motion or boxes."""
     if len(result.pictures) != 1:
         return not result.pictures
     picture = result.pictures[0]

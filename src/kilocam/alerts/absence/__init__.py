@@ -1,1 +1,1 @@
-"""Alerts for times in which nothing happens, told apart from times that nobody could see."""
+"""Finds absences: times in which no event matched, although the cameras were being analysed."""

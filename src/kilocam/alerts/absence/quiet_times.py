@@ -1,4 +1,4 @@
-"""Finds the times in which nothing fitted an alert for an absence. It reads nothing."""
+"""Computes the absences of a condition from the times of its matching events. Does no I/O."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
@@ -13,19 +13,23 @@ from kilocam.core.types.active_hours import ActiveHours
 
 @dataclass(frozen=True, slots=True)
 class Timetable:
-    """The times at which the absence of a condition counts, by the clock of `zone`."""
+    """Works out when a condition's absence applies and falls due, in the time zone `zone`."""
 
     condition: Condition
     zone: tzinfo
 
     @property
     def pause_us(self) -> int:
-        """The pause that is an absence; 0 for a deadline."""
+        """How long no event may match for an absence; 0 if the absence has a deadline instead."""
         absence = self.condition.absence
         return (absence.for_s or 0) * SECOND_US if absence else 0
 
     def periods(self, searched: Span) -> list[Span]:
-        """The whole periods of the deadlines in `searched`, or the parts of the hours in it."""
+        """The periods in which matching events count.
+
+        With a deadline, these are the whole periods that end in `searched`. With a pause, they are
+        the parts of `searched` within the condition's hours.
+        """
         absence, hours = self.condition.absence, self.condition.times
         if absence and absence.by:
             # The days are those of the deadline, also if the period begins on the evening before.
@@ -36,9 +40,9 @@ class Timetable:
         return active_parts(hours, searched, self.zone)
 
     def quiet_times(self, busy: Iterable[Span], searched: Span) -> list[Span]:
-        """The absences that are complete in `searched`; each ends when its alert is due.
+        """The absences that fall due in `searched`; each ends when its notification is due.
 
-        `busy` has the times of the fitting events in `periods`. A long pause is one absence.
+        `busy` has the times of the matching events. A long pause is one absence.
         """
         found = self.whole_absences(busy, searched)
         if not self.pause_us:
@@ -46,7 +50,7 @@ class Timetable:
         return [replace(each, end_us=each.start_us + self.pause_us) for each in found]
 
     def whole_absences(self, busy: Iterable[Span], searched: Span) -> list[Span]:
-        """The same absences, each up to the event that ended it."""
+        """Like `quiet_times`, but each absence lasts until the event that ended it."""
         periods, busy = self.periods(searched), merge_spans(busy)
         if not self.pause_us:
             return [period for period in periods if uncovered_parts(period, busy) == [period]]
@@ -58,7 +62,7 @@ class Timetable:
         ]
 
     def next_due_us(self, busy: Iterable[Span], searched: Span) -> int:
-        """No absence is due between the end of `searched` and this time, whatever happens."""
+        """The earliest time after `searched` at which an absence can fall due."""
         limit_us = searched.end_us + (self.pause_us or DAY_US)
         coming = self.quiet_times(busy, replace(searched, end_us=limit_us))
         return min((e.end_us for e in coming if e.end_us > searched.end_us), default=limit_us)

@@ -27,23 +27,27 @@ _FRESH_US = 2 * SECOND_US
 _DATABASE_S = 4.0
 _NOT_ANALYSED_US = 5 * MINUTE_US
 _REGION_REPORTS_US = 2 * MINUTE_US
-"""A region reports a camera after so long without analysis. The central server waits the rest."""
+"""A region reports a camera that has had no analysis for this time. The central server then waits
+for the rest of `_NOT_ANALYSED_US`."""
 _MIN_SKIPPED = 30
-"""A minute of windows. A restart skips fewer."""
+"""More skipped windows than this, a minute's worth, are a problem. A restart skips fewer."""
 _NEEDLESS = ("quiet", "camera")
 _LACK_OF_TIME = ("overload", "too_old")
 _CAUSES = {"refused": "rejected"}
-"""The cause `refused` means that a camera refuses connections."""
+"""Renames skip reasons for findings: there, the cause `refused` already means that a camera refuses
+connections."""
 _MAX_TENANTS = 10_000
 _UNREPORTED = HealthFinding(
     kind="offline", cause="unknown", detail=UNREPORTED, usual_for_us=STARTING_US
 )
 EffortGroup = tuple[Effort, EffortCause, list[str]]
-"""Cameras that are watched alike."""
+"""A level of analysis effort, its cause, and the cameras that are analysed at that level."""
 
 
 class CameraChecks:
-    """`is_analysis_off` tells whether the installation runs without an analyst on purpose.
+    """The Health checks of a tenant's cameras, analysis and database.
+
+    `is_analysis_off` tells whether the installation runs without an analyst on purpose.
 
     Attributes:
         unanalysed_at_regions: what the regions of a tenant have answered to `find_unanalysed`.
@@ -70,10 +74,10 @@ class CameraChecks:
         self._data_disk = data_disk
         self._answers = SharedResults[str](_MAX_TENANTS, clock)
         self._enabled = Cache[str, frozenset[str]](_MAX_TENANTS)
-        """The enabled cameras, as the database last gave them."""
+        """The enabled cameras of each tenant as last read, for times when the database is down."""
 
     def checks(self) -> list[HealthCheck]:
-        """All of them."""
+        """The checks for the areas `cameras`, `analysis` and `database`."""
         return [
             HealthCheck(area="cameras", find=self._check_cameras, lifetime_us=_FRESH_US),
             HealthCheck(area="analysis", find=self._check_analysis, lifetime_us=25 * SECOND_US),
@@ -83,9 +87,9 @@ class CameraChecks:
     async def group_by_effort(
         self, caller: Caller, findings: Sequence[HealthFinding]
     ) -> list[EffortGroup]:
-        """The caller's cameras that record and have an analyst, the lowest step first.
+        """Group the caller's recording cameras by how closely they are analysed, the least first.
 
-        A camera whose analysis fails is not watched at any step.
+        Cameras whose analysis fails are left out.
         """
         failing = {
             each.camera
@@ -155,7 +159,7 @@ class CameraChecks:
         return found
 
     async def find_unanalysed(self, tenant: str) -> list[str]:
-        """The cameras that this server reports as not analysed, if it is a region."""
+        """The cameras without recent analysis, which a region reports to its central server."""
         found = await self._check_own_analysis(tenant, _REGION_REPORTS_US)
         return [each.camera for each in found if each.kind in ("not_analysed", UNCHECKED)]
 
@@ -194,7 +198,7 @@ class CameraChecks:
 
 
 def _skipped(windows: CameraWindowCounts) -> tuple[str, int]:
-    """The most frequent reason, and the number of skipped windows that needed analysis."""
+    """The most frequent reason to skip windows that needed analysis, and their total number."""
     counts = {reason: count for reason, count in windows.skipped.items() if reason not in _NEEDLESS}
     return max(counts, key=counts.__getitem__, default=""), sum(counts.values())
 
@@ -214,7 +218,10 @@ def _offline(camera: str, status: ReportedCameraStatus, now_us: int) -> HealthFi
 
 
 def _faults(camera: str, status: ReportedCameraStatus) -> Iterator[HealthFinding]:
-    """Of a camera that sends video. Its fault `offline` ends only some time after it is back."""
+    """The findings for a camera that sends video.
+
+    Its fault `offline` is left out, because that ends only some time after the camera is back.
+    """
     finding = partial(HealthFinding, camera=camera)
     for fault in status.faults:
         if fault.label != "offline":

@@ -7,7 +7,7 @@ from kilocam.alerts.notifications.problems.findings import Audience, HealthFindi
 from kilocam.core.units import SECOND_US
 
 STARTING_US = 30 * SECOND_US
-"""For so long, a camera, process or output that does not run yet is no problem."""
+"""A camera, process or output may take this time to start before that counts as a problem."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -16,10 +16,10 @@ class HealthCheck:
 
     area: str
     find: Callable[[str], Awaitable[Sequence[HealthFinding]]]
-    """Takes the tenant. If it fails or takes too long, the part is unchecked."""
+    """Returns the findings for a tenant. If it fails or takes too long, the part is unchecked."""
     audience: Audience = Audience.ALL
-    """Who sees the part. A finding can name others."""
+    """Who may see this part's findings, unless a finding names its own audience."""
     is_for_tenant: bool = True
-    """Otherwise all tenants share its result."""
+    """Whether the check runs for each tenant; otherwise all tenants share one result."""
     is_shown_if_off: bool = True
     lifetime_us: int = 10 * SECOND_US

@@ -29,7 +29,7 @@ class FailureChecks:
         self._results = SharedResults[_ByMachine](1, clock)
 
     async def find(self, tenant: str) -> list[HealthFinding]:
-        """For the callers of a tenant."""
+        """The failures that processes report, as findings for one tenant."""
         return [
             replace(_finding(each, machine, tenant), area=each.area, is_failure=True)
             for machine, reports in (await self._results.get("", _FRESH_US, self._read)).items()
@@ -47,7 +47,7 @@ class FailureChecks:
 
 
 def _finding(report: FailureReport, machine: str, tenant: str) -> HealthFinding:
-    """A cause may name servers and paths, so further tenants learn only the kind."""
+    """The finding for a failure. Its detail may name servers, so only the owner may see that."""
     if report.camera:
         return HealthFinding(
             kind=report.kind,

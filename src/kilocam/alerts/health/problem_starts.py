@@ -1,4 +1,4 @@
-"""Since when problems last whose reports tell no time; it survives a restart."""
+"""Remembers when each problem began if its report has no time, also across restarts."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -8,11 +8,12 @@ from kilocam.core import MINUTE_US, Clock
 from kilocam.fleet import Document, DocumentStore
 
 _SETTLING_US = 15 * MINUTE_US
-"""After a start, the forecast for the disks needs minutes until it warns again."""
+"""Stored starts are kept for this time after a restart, even if their problems are not found: the
+forecast for the disks needs minutes until it warns again."""
 
 
 class _StoredStarts(Document):
-    """The id is the area."""
+    """The stored start of each problem in one area, by the problem's key; the id is the area."""
 
     KIND = "problem starts"
 
@@ -20,7 +21,7 @@ class _StoredStarts(Document):
 
 
 class ProblemStarts:
-    """The starts in one area of one tenant. Only `save` needs the database."""
+    """The start times of one tenant's problems in one area. Only `save` needs the database."""
 
     def __init__(self, tenant: str, area: str, clock: Clock) -> None:
         self._tenant = tenant
@@ -29,11 +30,11 @@ class ProblemStarts:
         self._settled_us = clock.monotonic_us() + _SETTLING_US
         self._present: dict[str, int] = {}
         self._earlier: dict[str, int] = {}
-        """From before the restart, and not found again yet."""
+        """The starts stored before the restart, of problems that have not been found again yet."""
         self._saved: dict[str, int] | None = None
 
     def date(self, findings: Sequence[HealthFinding]) -> list[HealthFinding]:
-        """The findings of a check, each with its start. Others end, unless they are unchecked."""
+        """Give each finding its start time, and forget problems that are gone and not unchecked."""
         now_us, known = self._clock.wall_us(), self._present | self._earlier
         dated = [replace(e, since_us=e.since_us or known.get(e.key, now_us)) for e in findings]
         found = {each.key: each.since_us or now_us for each in dated if each.is_problem}

@@ -32,7 +32,8 @@ from kilocam.fleet.model_report import ModelList
 from kilocam.fleet.reports import ReportReader
 
 _BUILT_IN_DETECTOR = re.compile(r"\S+ detects objects in place of \S+ it is not installed;[^;]*")
-"""The notice for an owner who has not added the larger detector. That is a choice, not a fault."""
+"""Matches the notice that the larger detector is not installed. That is the owner's choice, so it
+is not reported as a problem."""
 
 
 class HealthUsageOut(ApiModel):
@@ -47,7 +48,10 @@ class HealthUsageOut(ApiModel):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SystemChecks:
-    """Each has the audience of the endpoint that shows its report."""
+    """The Health checks of shards, disks, outputs, machines and models.
+
+    Each is shown to the users who may call the endpoint with its full report.
+    """
 
     storage: ReportReader[StorageReport]
     copies: ReportReader[StoreReport] | None
@@ -59,12 +63,12 @@ class SystemChecks:
     model_report: Callable[[], Awaitable[str | None]]
     model_states: Callable[[], Awaitable[Sequence[MachineModels]]]
     devices: Callable[[], str] = str
-    """Reads `DEVICES_FILE`."""
+    """Reads `DEVICES_FILE`, which names the devices that detect objects and decode video."""
     check_alerts: Callable[[str], Awaitable[Sequence[HealthFinding]]] | None = None
-    """Takes the tenant. Alerts count among the outputs."""
+    """Finds the problems of a tenant's notification rules, which are listed among the outputs."""
 
     def checks(self) -> list[HealthCheck]:
-        """All of them."""
+        """The checks for the areas `shards`, `disks`, `outputs`, `machines` and `models`."""
         common, owners = partial(HealthCheck, is_for_tenant=False), Audience.OWNING_ADMINISTRATORS
         shards = common(area="shards", find=self._check_shards, audience=owners)
         return [
@@ -85,7 +89,7 @@ class SystemChecks:
             return False
 
     async def measure_usage(self) -> HealthUsageOut:
-        """That of all machines."""
+        """The CPU load of the busiest machine, and the disk space for footage on all machines."""
         reports = await self.storage.current()
         accelerator, decoding = json.loads(await asyncio.to_thread(self.devices) or '["", ""]')
         return HealthUsageOut(
@@ -151,7 +155,7 @@ class SystemChecks:
         return await self.copies.current() if self.copies else []
 
     def _name_store(self, report: StoreReport) -> str:
-        """The store, and among several machines the one that cannot use it."""
+        """The subject of a store's problem: its name and, of several machines, which one."""
         has_machine = self.machines.is_shared or not report.store
         return ", ".join(filter(None, (report.store, report.id * has_machine)))
 
@@ -171,9 +175,10 @@ class SystemChecks:
         ]
 
     async def _wanted_outputs(self, tenant: str) -> list[OutputStatus]:
-        """A removed output stays in the database as `stopped`, and is no problem.
+        """The status of each output that should be running.
 
-        One that has never begun is not there, and counts as stopped.
+        A removed output stays in the database as `stopped`, and is left out. One that has never
+        begun has no row, and counts as stopped.
         """
         configured, documents = self.configured_outputs, DocumentStore(self.database)
         names = {cursor_name(each) for each in configured if each.tenant == tenant}

@@ -1,4 +1,4 @@
-"""Watches the clock for the rules with an absence, which no event sets off.
+"""Notifies of absences. No event triggers such a notification rule, so timers check it.
 
 It stores nothing. An absence is known by its start, so the inbox counts it once, also after a
 restart or with several API servers. The memory only saves reading the same events again.
@@ -26,30 +26,34 @@ from kilocam.fleet import Principal
 from kilocam.fleet.access import Caller
 
 CHECK_S = 2
-"""The pause between two looks at the clock."""
+"""Seconds between two checks whether an absence is due."""
 _TURN_S = 0.2
 _DELAY_US = MAX_UNSEEN_US + 5 * SECOND_US
-"""A camera that is not blind up to then has had its last moment before the deadline analysed."""
+"""An absence is judged this long after its deadline. By then a camera has either had the time up to
+the deadline analysed, or counts as blind."""
 _PATIENCE_US = MINUTE_US
-"""After the deadline, for analysis that is behind."""
+"""If a camera counts as blind, the notification waits up to this time after the deadline, in case
+analysis is only behind."""
 _MAX_PAGES = 20
-"""Then a preview ends, and so does the search for absences that later events have ended."""
+"""After this number of pages of events a preview stops reading, and so does a search that has
+already found a matching event."""
 _Cameras = tuple[str, ...]
 
 
 @dataclass(slots=True)
 class _Progress:
-    """Of one rule at cameras that count together."""
+    """How far one notification rule has been checked for absences, at one set of cameras."""
 
     from_us: int = 0
-    """The last fit, or the last deadline that is done with."""
+    """Where the next search begins: at the last matching event, or after the last checked
+    deadline."""
     notified_us: int = 0
     """The end of the last absence that was delivered."""
 
 
 @dataclass(slots=True)
 class _Timer:
-    """When a rule needs to be looked at again."""
+    """When a notification rule must be checked for absences again, and its progress so far."""
 
     tenant_zone: tzinfo
     next_us: int = 0
@@ -59,7 +63,7 @@ class _Timer:
 
 @dataclass(frozen=True, slots=True)
 class _Subject:
-    """What must be absent, where, and in whose view."""
+    """One absence to watch for: a notification rule, its user, and the cameras to watch."""
 
     user: Principal
     rule: NotificationRule
@@ -69,7 +73,10 @@ class _Subject:
 
 
 class AbsenceWatcher:
-    """`cameras_of` gives the cameras at which an event could fit a rule of a user."""
+    """Notifies users when nothing has matched their notification rules with an absence.
+
+    `cameras_of` gives the cameras at which an event could match a user's rule.
+    """
 
     def __init__(
         self,
@@ -83,9 +90,10 @@ class AbsenceWatcher:
         self._timers = WeakKeyDictionary[RuleWatch, _Timer]()
 
     async def check(self, tenant: str) -> None:
-        """Notify of the absences that are due, or become due, until all checks have ended.
+        """Notify of a tenant's absences that are due, or fall due before all checks have ended.
 
-        Rules take turns, to spare the database. A slow one goes on beside the next.
+        Rules are checked one after the other, to spare the database. A slow check goes on beside
+        the next.
         """
         running: dict[RuleWatch, asyncio.Task[None]] = {}
         try:
@@ -104,7 +112,10 @@ class AbsenceWatcher:
     async def count_messages(
         self, user: Principal, rule: NotificationRule
     ) -> tuple[int, int | None]:
-        """The absences of the last week; or those of a shorter time, and its start."""
+        """Count the absences of the last week, for a rule's preview.
+
+        Also returns the start of the counted time if less than a week could be read, else None.
+        """
         now_us = self._service.clock.wall_us()
         week = Span(start_us=now_us - 7 * DAY_US, end_us=now_us)
         rule = rule.model_copy(update={"description": ""})  # no model sees a week of pictures
@@ -142,7 +153,7 @@ class AbsenceWatcher:
             timer.failures, timer.next_us = 0, min(times, default=until_us + MINUTE_US)
 
     async def _check_subject(self, subject: _Subject, progress: _Progress, until_us: int) -> int:
-        """Return when the next absence can be due."""
+        """Notify of the absences that are due by `until_us`; return when the next can be due."""
         timetable, oldest_us = subject.timetable, until_us - MAX_AGE_US
         from_us = max(progress.from_us, subject.rule.active_from_us)
         # A pause that is cut off here is too old for a message.
@@ -171,7 +182,7 @@ class AbsenceWatcher:
         return min(due_us, until_us + MINUTE_US)
 
     async def _notify(self, subject: _Subject, quiet: Span) -> bool:
-        """Deliver an absence; return False to be asked again."""
+        """Notify of an absence. Returns False if that cannot be decided yet and must be retried."""
         user, rule, cameras = subject.user, subject.rule, subject.cameras
         blind = await self._blind_cameras(subject, quiet)
         if (await self._load_busy(subject, quiet, needs_all=False, blind=blind))[0]:
@@ -195,7 +206,7 @@ class AbsenceWatcher:
         return True
 
     async def _blind_cameras(self, subject: _Subject, quiet: Span) -> set[str]:
-        """Also those whose faces the user is not told, whoever came."""
+        """The cameras that may have missed a match, or whose faces the rule's user may not see."""
         user, condition, cameras = subject.user, subject.rule.plain_condition(), subject.cameras
         hidden: set[str] = set()
         if condition.asks_who:
@@ -215,7 +226,7 @@ class AbsenceWatcher:
     async def _search(
         self, subject: _Subject, searched: Span
     ) -> tuple[list[Span], list[Span], Span]:
-        """The absences, the times with fits, and the part of `searched` that could be read."""
+        """Return the absences, the times of matching events, and the part of `searched` it read."""
         timetable, busy = subject.timetable, []
         for period in reversed(timetable.periods(searched)):
             found, since_us = await self._load_busy(
@@ -230,9 +241,9 @@ class AbsenceWatcher:
     async def _load_busy(
         self, subject: _Subject, period: Span, *, needs_all: bool, blind: set[str] | None = None
     ) -> tuple[list[Span], int]:
-        """The times with fits in a period, and since when the answer is sure.
+        """Return the times of matching events in a period, and since when the list is complete.
 
-        `blind` gets the cameras of events whose picture may fit the description.
+        Cameras with an event whose picture check is undecided are added to `blind`.
         """
         busy: list[Span] = []
         tenant, condition = subject.user.tenant, subject.rule.plain_condition()
@@ -258,7 +269,10 @@ class AbsenceWatcher:
         return busy, to_us
 
     async def _visible_verdict(self, subject: _Subject, fit: Fit) -> bool | None:
-        """The model sees no masks, so near one both a yes and a no would tell too much."""
+        """Whether a matching event's picture fits the description; None if unknown or near a mask.
+
+        Near a mask, both a yes and a no could reveal what it hides.
+        """
         if not subject.rule.description:
             return True
         caller, event = Caller.of(subject.user), fit.event
@@ -266,7 +280,10 @@ class AbsenceWatcher:
         return fit.verdict if is_shown else None
 
     async def _select_visible(self, subject: _Subject, fits: Sequence[Fit]) -> list[Fit]:
-        """A missing message must not tell of a plate or a text behind a mask."""
+        """Keep the matching events that the user may see.
+
+        Otherwise a notification that fails to come would reveal a plate or text behind a mask.
+        """
         matches = [
             (subject.rule, Occurrence(kind="event", camera=e.event.camera, at_us=0, event=e.event))
             for e in fits

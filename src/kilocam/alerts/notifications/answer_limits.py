@@ -15,9 +15,10 @@ from dataclasses import dataclass, field
 from typing import Any
 
 MAX_ANSWER_BYTES = 4_000_000
-"""Of all answers to one message, decompressed. Some plug-ins list channels or users first."""
+"""Limit for all HTTP answers to one message together, after decompression. Some plug-ins list
+channels or users first."""
 _current = ContextVar["_Allowance | None"]("allowance", default=None)
-"""Apprise passes the context on to its worker threads."""
+"""The limits of the message that is being sent. Apprise passes the context on to its threads."""
 _wrapping = threading.Lock()
 
 
@@ -26,7 +27,8 @@ class _Allowance:
     bytes_left: int = MAX_ANSWER_BYTES
     is_late: bool = False
     sockets: list[socket.socket] = field(default_factory=list)
-    """Duplicates, since TLS takes the original over."""
+    """Duplicates of the opened sockets, to shut them down at the time limit; TLS takes over the
+    originals."""
 
     def end(self) -> None:
         self.is_late = True

@@ -1,7 +1,8 @@
 """Sends one message through Apprise, and blocks.
 
-As a program, it sends for a further tenant: it reads one line of JSON, connects only where the
-tenant's rule allows, and tells the result by its exit status. It imports only `kilocam.core`.
+For tenants other than the installation's owner it runs as a program. It then reads one line of
+JSON, connects only where the tenant's network rule allows, and reports the result by its exit
+status. It imports only `kilocam.core`.
 """
 
 import json
@@ -18,15 +19,16 @@ from kilocam.core.network.network_rule import NetworkRule
 TIMEOUT_S = 60
 """Time for a whole message."""
 EXIT_CLOSED = 3
-"""The exit status after an attempt to reach an address that is not open."""
+"""The program's exit status if it tried to reach an address that the tenant may not use."""
 MAX_MEMORY_BYTES = 256 << 20
-"""Of the program. It also holds for services that are not HTTP, such as mail and MQTT."""
+"""Memory limit of the sending program. It also bounds services that do not use HTTP, such as mail
+and MQTT."""
 _MAX_WAIT_S = 50.0
 _KEPT_VARIABLES = ("PATH", "LANG", "TZ", "TMPDIR", "SSL_CERT_", "REQUESTS_CA_", "CURL_CA_")
 
 
 def load_apprise() -> Any:
-    """The module, which loads over a hundred others; `Any`, as its plug-ins share no types."""
+    """Import Apprise, which loads over a hundred modules. `Any`: its plug-ins share no types."""
     import apprise
 
     logging.getLogger("apprise").propagate = False  # its lines can contain the secrets of URLs
@@ -60,7 +62,7 @@ def _send_within_rule() -> int:
     os.environ["NETRC"] = os.devnull
 
     def judge(event: str, arguments: tuple[Any, ...]) -> None:
-        """Sees each connection of each library and thread, after names are resolved (PEP 578)."""
+        """Audit hook (PEP 578) that refuses connections to addresses the tenant may not use."""
         if event in ("socket.connect", "socket.sendto", "socket.sendmsg") and arguments[1]:
             host = str(arguments[1][0])
             if not rule.allows(host):

@@ -27,12 +27,13 @@ from kilocam.core.network.network_rule import AddressClosed, NetworkRule
 from kilocam.fleet import DEFAULT_TENANT, InvalidField
 
 _MEMORY = "/dev/shm"  # noqa: S108 - each message gets a private folder in it
-"""Apprise's plug-ins want a file, and the picture of a region must not reach a disk."""
+"""Pictures are written to this folder in memory: Apprise's plug-ins want a file, and a region's
+picture must not reach this machine's disk."""
 _PROCESSES_PER_TENANT, _PROCESSES_PER_HOST = 8, 2
 _OPTION = re.compile(r"[?&;]([^=&;?]*)=")
 _FILE_WORD = re.compile("file|template|pgp|path|cert")
 _NO_FILES = frozenset({"file_url", "filename", "path", "pgp", "profile", "template"})
-"""Options with such a word that name no file, in the services that declare them."""
+"""URL options that match `_FILE_WORD` but name no file, in the services that declare them."""
 _LOCAL_SERVICE = re.compile(r"(?i)\W*(blink1|dbus|gio|glib|gnome|kde|macosx|qt|syslog|windows):")
 
 
@@ -52,7 +53,11 @@ def check_service_url(url: str) -> str:
 
 
 def _names_file(apprise: Any, url: str) -> bool:
-    """Options that begin with `+`, `-` or `:` are headers and values for the receiver."""
+    """Whether an Apprise URL has an option that may name a file of this server.
+
+    Options that begin with `+`, `-` or `:` are harmless: they are headers and values for the
+    receiver.
+    """
     options = {name.strip().lower() for name in _OPTION.findall(unquote(url))}
     doubtful = {e for e in options if _FILE_WORD.search(e) and not e.startswith(("+", "-", ":"))}
     if not doubtful or doubtful - _NO_FILES:
@@ -64,15 +69,18 @@ def _names_file(apprise: Any, url: str) -> bool:
 
 
 def messages_at_once(tenant: str) -> int:
-    """How many messages may be under way to one URL: threads cost less than processes."""
+    """How many messages may be under way to one URL.
+
+    The installation's owner may have more, because its messages use threads and not processes.
+    """
     return 4 if tenant == DEFAULT_TENANT else 1
 
 
 class ServiceSender:
-    """Sends so that no tenant or service waits for another.
+    """Sends messages through Apprise, so that no tenant or service waits for another.
 
-    Each message of the owner has a thread. Each message of a further tenant has a process,
-    which keeps to the tenant's network rule and can be ended when its time is over.
+    Each message of the installation's owner has a thread. Each message of another tenant has a
+    process, which keeps to the tenant's network rule and can be ended when its time is over.
     """
 
     def __init__(self, rule_of: Callable[[str], Awaitable[NetworkRule]]) -> None:

@@ -1,6 +1,6 @@
 """Compares conditions with the cameras, zones, drawn rules and searches that exist.
 
-One that names something else could never fire, and is refused.
+A condition that names something else could never match, and is refused.
 """
 
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
@@ -28,7 +28,10 @@ Obstacle = Literal["no_camera", "no_zone", "other_objects", "no_search"]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RuleTargets:
-    """What the rules of a tenant can name; `cameras` has the groups of each camera."""
+    """The cameras, zones, drawn rules and searches that a tenant's conditions can name.
+
+    `cameras` has the groups of each camera.
+    """
 
     cameras: Mapping[str, Collection[str]]
     zones: Sequence[CameraZone]
@@ -36,23 +39,23 @@ class RuleTargets:
     searches: Mapping[str, SavedSearch]
     abilities: Sequence[CameraAbility]
     unanswered_cameras: frozenset[str]
-    """As in `RecognisedTargets`."""
+    """Cameras whose site has not reported their abilities, so any condition may match there."""
 
     def cameras_of(self, rule: Condition, user: Principal) -> set[str]:
-        """The cameras that a rule of this user watches."""
+        """The cameras that a condition of this user watches."""
         named = self.cameras if rule.groups else rule.cameras or self.cameras
         return {each for each in named if each in self.cameras and self._watches(rule, user, each)}
 
     def zones_of(self, rule: Condition, user: Principal) -> list[CameraZone]:
-        """The zones that a rule can name: those of its cameras."""
+        """The zones that a condition can name: those of the cameras that it watches."""
         return [zone for zone in self.zones if self._watches(rule, user, zone.camera)]
 
     def drawn_rules_of(self, rule: Condition, user: Principal) -> list[CameraZone]:
-        """The same for drawn rules."""
+        """The drawn rules that a condition can name: those of the cameras that it watches."""
         return [each for each in self.drawn_rules if self._watches(rule, user, each.camera)]
 
     def find_obstacle(self, rule: RuleConditions, user: Principal) -> Obstacle | None:
-        """Why nothing can match a rule of this user, if that is so."""
+        """Why no event can ever match a user's notification rule; None if one can."""
         cameras = self.cameras_of(rule, user) if rule.cameras or rule.groups else None
         if cameras == set():
             return "no_camera"
@@ -71,7 +74,10 @@ class RuleTargets:
     def _missing(
         self, places: Condition, user: Principal, cameras: set[str] | None, objects: Condition
     ) -> Obstacle | None:
-        """Why some cameras, or all, have no zone or drawn rule of `places` for the `objects`."""
+        """Why the zones or drawn rules of `places` cannot match the classes of `objects`, or None.
+
+        It looks at `cameras`, or else at all cameras that the user sees.
+        """
         for names, present in ((places.zones, self.zones), (places.rules, self.drawn_rules)):
             own = [
                 each
@@ -99,7 +105,10 @@ def _find_zone_obstacle(
 
 
 def _counts(zone: CameraZone, labels: Collection[str]) -> bool:
-    """Only objects of a zone's classes get the zone, and unknown things and parcels."""
+    """Whether events with one of these labels can be in a zone.
+
+    A zone applies only to its own classes, and to unknown things and parcels.
+    """
     if UNKNOWN in labels or PACKAGE in labels:
         return True
     return not (zone.classes and labels) or not {*stored_labels(zone.classes)}.isdisjoint(labels)
@@ -107,7 +116,10 @@ def _counts(zone: CameraZone, labels: Collection[str]) -> bool:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ConditionTargets:
-    """For notification rules and saved searches alike. Its functions also ask the regions."""
+    """Checks the conditions of notification rules and saved searches against what exists.
+
+    The functions that it is given also ask the regions.
+    """
 
     service: NotificationService
     load_zones: Callable[
@@ -119,7 +131,10 @@ class ConditionTargets:
     masked_signals: MaskedSignals
 
     async def load(self, caller: Caller, conditions: Sequence[Condition] = ()) -> RuleTargets:
-        """What exists; drawn rules and abilities are only read if a condition needs them."""
+        """Load what conditions can name.
+
+        Drawn rules and abilities are read only if one needs them.
+        """
         cameras, zones = await self.load_zones(caller, ())
         searches = await self.service.searches.list_searches(caller.tenant)
         conditions = [*conditions, *(each.condition for each in searches)]
@@ -136,7 +151,7 @@ class ConditionTargets:
         )
 
     async def watched_cameras(self, user: Principal, condition: Condition) -> list[str]:
-        """The cameras of a user at which an event can fit: those that are set up for it."""
+        """The user's cameras at which an event can match a condition: those set up for it."""
         needs_setup = condition.zones or condition.rules or condition.implied_classes
         silent = await self.service.cameras.without_address(user.tenant)
         if condition.cameras and not (condition.groups or needs_setup):
@@ -169,7 +184,7 @@ class ConditionTargets:
         recognised.check(given, before, targets.cameras_of(given, caller.principal))
 
     async def warning(self, given: Condition, targets: RuleTargets, user: Principal) -> str:
-        """See `RecognisedTargets.warning`."""
+        """A warning if a condition's sounds, states, parcels or faces are not set up."""
         if not given.implied_classes:
             return ""
         recognised = await self._recognised(targets, user)
@@ -192,7 +207,11 @@ class ConditionTargets:
         )
 
     async def check(self, caller: Caller, given: Condition, before: Condition = _NOTHING) -> None:
-        """Check all but its places. What it had `before` may stay, so that a pause always works."""
+        """Refuse a condition with unknown cameras, classes, plate lists or unusable words.
+
+        Values that it had `before` are accepted, so that an existing rule can always be paused.
+        Zones and drawn rules are left to `check_places`.
+        """
         for camera in given.cameras:
             caller.for_camera(camera)
         for field in ("classes", "excluded_classes", "with_classes"):
@@ -213,7 +232,7 @@ class ConditionTargets:
                 )
 
     async def check_zone_objects(self, caller: Caller, condition: Condition) -> None:
-        """Refuse the zones of a sentence if they are missing, or are for other objects."""
+        """Refuse a condition read from a sentence if its zones are missing or for other classes."""
         cameras = () if condition.groups else condition.cameras
         _, zones = await self.load_zones(caller, cameras)
         zones = [each for each in zones if not cameras or each.camera in cameras]
@@ -253,7 +272,7 @@ def _check_names(
 
 
 def _check_zones_known(caller: Caller) -> None:
-    """Raise 503 if a zone that was not found may belong to a silent region."""
+    """Raise 503 if a region did not answer, because a zone that was not found may be there."""
     if silent := sorted(caller.silent_regions):
         detail = f"region {silent[0]} did not answer, so its zones are unknown: try again later"
         raise Problem(503, "unavailable", detail, silent_regions=silent)

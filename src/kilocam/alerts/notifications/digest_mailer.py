@@ -52,8 +52,9 @@ class DigestMailer:
         """`recorded` returns the enabled cameras of a tenant, and since when they are enabled.
 
         `load_zone` returns the time zone of a tenant, which may change at any time. Without
-        `load_cameras` the digest has the ids of cameras in place of their names. A mailer with
-        `load_regional` sends only if `load_sites` returns a region, any other only if it does not.
+        `load_cameras` the digest has the ids of cameras in place of their names. If `load_sites`
+        returns a region, only the mailer with `load_regional` sends. Otherwise only a mailer
+        without it does.
         """
         self._load_sites = load_sites
         self._load_regional = load_regional
@@ -110,7 +111,7 @@ class DigestMailer:
         return now.date() - timedelta(days=2 if early else 1)
 
     async def _send(self, day: date, zone: tzinfo) -> bool:
-        """Whether the day is finished, by this process or another one."""
+        """Send a day's digest if this process can claim it; return whether the day is done."""
         tenant = self._settings.tenant
         if self._accepted == day:  # but the database was unavailable
             await self._digests.finish_sending(tenant, day, sent=True)

@@ -1,4 +1,4 @@
-"""Finds the alerts that wait for a camera's own `motion`, `line` or `package` in vain.
+"""Finds conditions that wait in vain for a camera's own `motion`, `line` or `package` events.
 
 These events have no place in the picture, so any mask of their camera hides them all.
 """
@@ -26,30 +26,35 @@ _MAX_LISTED = 10
 class _MaskedCamera:
     id: str
     labels: frozenset[str]
-    """Those that only its own detections have."""
+    """The classes that only the camera's own detector reports, so that a mask hides them all."""
     may_detect: bool
-    """Without detections of its own, it matters only to the alerts that name it."""
+    """Whether the camera may send detections of its own. If not, only conditions that name the
+    camera get a warning."""
 
 
 @dataclass(frozen=True, slots=True)
 class MaskedSignals:
-    """It reads masks and cameras only if an alert names one of these classes, and asks no site."""
+    """Warns of conditions that cannot match because a mask hides a camera's own detections.
+
+    It reads masks and cameras only if a condition names one of these classes, and asks no site.
+    """
 
     service: NotificationService
     fleet: Fleet
     sites: SiteDirectory
 
     async def warning(self, conditions: Sequence[Condition], user: Principal) -> str:
-        """In the present language; empty if nothing is hidden.
+        """A warning in the present language if masks hide the wanted detections; else empty.
 
-        `conditions` are a rule or a search, and then the rule that narrows the search's cameras.
+        The first of `conditions` says which events are wanted. A second one is the notification
+        rule that narrows a saved search's cameras.
         """
         if not _named_labels(conditions[0]):
             return ""
         return self._describe(conditions, user, await self._load_cameras(user.tenant))
 
     async def find_problems(self, tenant: str) -> list[HealthFinding]:
-        """One for each such notification rule that is not paused."""
+        """A Health finding for each active notification rule whose detections a mask hides."""
         rules = [each.condition for each in (await self.service.rules.load(tenant)).all]
         has_searches = any(each.trigger == "search" for each in rules)
         listed = await self.service.searches.list_searches(tenant) if has_searches else ()
@@ -117,7 +122,11 @@ class MaskedSignals:
 
 
 def _named_labels(condition: Condition) -> frozenset[str]:
-    """A sentence names them in `words`. No detection of a camera has a zone, a hit or a state."""
+    """The classes of cameras' own detections that a condition waits for.
+
+    A condition read from a sentence has them in `words`. One with zones, drawn rules or states has
+    none, because a camera's detection never has these.
+    """
     if condition.zones or condition.rules or condition.implied_classes:
         return frozenset()
     words = (word for each in condition.words for word in each.lower().split(" or "))

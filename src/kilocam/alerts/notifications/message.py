@@ -1,4 +1,4 @@
-"""The text of a notification, in the language of its rule."""
+"""Composes the text of a notification, in the language of its notification rule."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -35,7 +35,7 @@ _SUBJECTS: dict[str, str] = {
     "speech": translatable("Speech"),
     UNKNOWN: translatable("Something moved"),
 }
-"""Subjects that are not called by the noun of their class."""
+"""The wording for the labels that a message does not call by the noun of their class."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -47,7 +47,7 @@ class NotificationMessage:
     link: str
     picture: str
     tag: str
-    """A device shows a message that arrives twice only once."""
+    """Identifies the message, so that a device shows it only once even if it arrives twice."""
 
 
 def compose_message(
@@ -59,7 +59,7 @@ def compose_message(
     *,
     story: str = "",
 ) -> NotificationMessage:
-    """Such as "Person · Front door · 02:04", with advice or a story below it.
+    """Compose a message such as "Person · Front door · 02:04", with advice or a story below.
 
     `event` is as the receiver may see it.
     """
@@ -115,7 +115,7 @@ _HITS = {
     "left_object": translatable("Left object: {rule}"),
     "speed": translatable("Too fast: {rule}"),
 }
-"""By the kind of rule, or by the direction at a line."""
+"""The wording for the hit of a drawn rule, by the rule's kind or by the direction at a line."""
 _ABSENCES = {
     "nothing": translatable("Nothing of this kind happened since {time}"),
     "blind": translatable("Could not see all that happened since {time}"),

@@ -7,12 +7,13 @@ from kilocam.fleet import Document, DocumentStore
 
 NO_END_US = 2**62
 _REMEMBERED_US = DAY_US
-"""Ended mutes count for events that are analysed late. Older events notify nobody anyway."""
+"""An ended mute is remembered for this time, because events from it may be analysed late. Older
+events notify nobody anyway."""
 _MAX_ENDED = 500
 
 
 class _MutedCamera(Document):
-    """The last mute of the camera with this id, and the start and the end of earlier ones."""
+    """The latest mute of the camera with this id, and the start and end of its earlier mutes."""
 
     KIND = "muted camera"
     MAX_COUNT = 100_000
@@ -22,7 +23,7 @@ class _MutedCamera(Document):
     ended: tuple[tuple[int, int], ...] = ()
 
     def with_end(self, until_us: int, at_us: int) -> _MutedCamera:
-        """The mute with another end, or a new one if it is over at `at_us`."""
+        """Change this mute's end or, if it is over at `at_us`, begin a new mute."""
         if until_us < self.from_us:  # clocks differ, so its start is unknown
             return self.replace(from_us=0, until_us=until_us)
         if at_us < self.until_us or until_us <= at_us:
@@ -32,7 +33,10 @@ class _MutedCamera(Document):
         return self.replace(from_us=at_us, until_us=until_us, ended=ended[-_MAX_ENDED:])
 
     def silences(self, event_us: int, at_us: int) -> bool:
-        """A mute that lasts at `at_us` also holds back what has happened before it."""
+        """Whether an event at `event_us` is muted.
+
+        A mute active at `at_us` covers all earlier too.
+        """
         spans = *self.ended, (0 if at_us < self.until_us else self.from_us, self.until_us)
         return any(start_us <= event_us < end_us for start_us, end_us in spans)
 
@@ -44,7 +48,7 @@ class Mutes:
     _by_camera: dict[str, _MutedCamera]
 
     def silences(self, camera: str, event_us: int) -> bool:
-        """Whether what a camera has seen at a time notifies nobody."""
+        """Whether a camera's event at this time is muted, and so notifies nobody."""
         return camera in self._by_camera and self._by_camera[camera].silences(event_us, now_us())
 
 

@@ -28,10 +28,13 @@ class RegionEventSource(Protocol):
 
 
 class NotifiedEvents:
-    """All results are as the user may see them, and none is stored. Those for messages have masks.
+    """Reads the event, picture and path for a notification, as its user may see them.
+
+    Nothing is stored. For messages, all masks apply.
 
     Attributes:
-        event, picture, path: the messages that are sent at the same time share one reading.
+        event, picture, path: read these for a message; concurrent calls with equal arguments share
+            one read.
         regions: only asked for the camera of a region; set it if there can be one.
     """
 
@@ -55,7 +58,7 @@ class NotifiedEvents:
         self.path = share_calls(_for_message(self._read_path))
 
     async def own_event(self, caller: Caller, id_: str) -> Event:
-        """An event of this server."""
+        """Read an event of this server, not of a region, as the caller may see it."""
         return await self.cameras.redact_event(caller, await self.events.event(caller.tenant, id_))
 
     async def own_picture(self, caller: Caller, camera: str, at_us: int) -> bytes:
@@ -66,7 +69,7 @@ class NotifiedEvents:
         return taken.data
 
     async def _read_event(self, user: Principal, camera: str, id_: str) -> Event:
-        """That of a region gets the names from this server's lists of plates."""
+        """Read an event here or from its region; plates are named by this server's lists."""
         caller = Caller.of(user)
         if site := await self._find_region(user, camera):
             found = replace(await self.regions.event(caller, site, id_), camera=camera)

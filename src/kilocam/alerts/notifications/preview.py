@@ -1,4 +1,4 @@
-"""Applies a rule to the last week, to tell how many messages it would have sent."""
+"""Applies a notification rule to the last week, to tell how many messages it would have sent."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -22,12 +22,16 @@ _WEEK_US = 7 * DAY_US
 _MAX_ALERTS = 500
 _MAX_EVENTS = 10_000
 _Found = tuple[list[Occurrence], int | None]
-"""The matches of the last week; or those of a shorter time, and its start."""
+"""The matches of the last week and None; or the matches of a shorter time, and that time's
+start."""
 
 
 @dataclass(frozen=True, slots=True)
 class RuleTrial:
-    """Judges the stored events of `cameras`, or of all. Past modes are unknown, so all count."""
+    """Tries a notification rule on the stored events of `cameras`, or of all cameras.
+
+    The rule's home or away mode is ignored, because past modes are not stored.
+    """
 
     service: NotificationService
     searches: SavedSearchStore
@@ -35,10 +39,10 @@ class RuleTrial:
     zone: tzinfo
     cameras: tuple[str, ...]
     drawn_us: int
-    """When a zone of the rule was last drawn."""
+    """When a zone that the rule names was last drawn or changed. Earlier events lack that zone."""
 
     async def run(self, rule: NotificationRule) -> _Found:
-        """What the user would have been told. No model checks the pictures of a rule for it."""
+        """Find what the rule would have notified its user of last week, without picture checks."""
         now_us = self.service.clock.wall_us()
         week = range(now_us - _WEEK_US, now_us)
         if rule.trigger == "search":
@@ -66,7 +70,7 @@ class RuleTrial:
         return found, None
 
     async def _try_search(self, rule: NotificationRule, search: SavedSearch, week: range) -> _Found:
-        """Earlier events lack the rule's zones, so only the time since then counts."""
+        """Try a rule for a saved search. Events before its zones were drawn do not count."""
         span = range(max(week.start, self.drawn_us), week.stop)
         if search.condition.description:
             found, since_us = await self._load_alerts(search, span)
@@ -80,7 +84,10 @@ class RuleTrial:
         )
 
     async def _load_alerts(self, search: SavedSearch, span: range) -> _Found:
-        """A model has judged pictures only since the search was saved."""
+        """Load the stored matches of a search with a description, and since when they are complete.
+
+        A model has checked pictures only since the search was saved.
+        """
         alerts = await self.searches.alerts_between(
             self.user.tenant, span.start, span.stop, self.cameras, limit=_MAX_ALERTS
         )
@@ -89,7 +96,7 @@ class RuleTrial:
 
 
 def count_messages(rule: NotificationRule, found: Sequence[Occurrence]) -> int:
-    """Group occurrences as `Inbox.add` does."""
+    """Count the messages that occurrences would give, grouped as `Inbox.add` groups them."""
     groups: dict[tuple[object, ...], tuple[int, int]] = {}
 
     def is_open(key: tuple[object, ...], at_us: int) -> bool:

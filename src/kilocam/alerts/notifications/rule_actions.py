@@ -1,7 +1,7 @@
 """What a notification rule does beside its message: it calls a webhook, and turns a camera.
 
-Actions are receivers of the message, so they share its queue, its retries and its `problem`. They
-run with the present permissions of the rule's user.
+Actions count as receivers of the message, so they share its queue, its retries and its `problem`.
+They run with the present permissions of the rule's user.
 """
 
 import json
@@ -52,11 +52,13 @@ from kilocam.fleet.access.tenant_reach import NetworkGuard
 _ANSWER_S = 10.0
 _MAX_EVENT_AGE_US = 60 * SECOND_US
 _MAX_FAULT_AGE_US = 360 * SECOND_US
-"""Some faults count only after five minutes."""
+"""A fault older than this turns no camera. It exceeds the limit for events, as some faults are
+recognised only after five minutes."""
 TURN_STAY_S = 30
-"""A camera turns back so long after the last alert that has turned it."""
+"""A camera turns back this many seconds after the last notification that turned it."""
 _TURN_US = (TURN_STAY_S + 30) * SECOND_US
-"""After the turn and after the way back, everything in the picture is new for a while."""
+"""Events that begin within this time after a turn may be caused by the turn or the way back, so
+they cause no further turn."""
 _NOT_IN_PICTURE = ("doorbell", "input")
 _NOT_TURNED = "the camera was not turned: "
 
@@ -80,7 +82,7 @@ class ActionChanges(BaseModel):
 
 
 class _LastTurn(Document):
-    """When a rule last turned the camera `id`, and for which event; all API servers read it."""
+    """When a notification rule last turned the camera `id`, and for which event."""
 
     KIND = "last turn"
 
@@ -98,10 +100,10 @@ class _LastTurn(Document):
 
 @dataclass(frozen=True, kw_only=True)
 class RuleActions:
-    """Checks actions when a rule is saved, and runs them.
+    """Checks a notification rule's webhook and camera turn when it is saved, and runs them.
 
     Attributes:
-        event: as a user may see it.
+        event: reads an event as a user may see it.
         list_presets, go_to_preset: they check the caller's role, and also reach a site's camera.
             The first gives the id and the name of each preset.
         to_problem: logs an unexpected error, and hides its text.
@@ -119,7 +121,10 @@ class RuleActions:
     async def change(
         self, user: Principal, rule: NotificationRule, given: ActionChanges, *, is_new_user: bool
     ) -> NotificationRule:
-        """The rule of `user` with its actions. Only changes are checked: a pause always works."""
+        """Return the rule with the requested actions, after checking that `user` may have them.
+
+        Only changed actions are checked, so that a rule can always be paused.
+        """
         url = given.webhook
         gets_webhook = (rule.webhook and is_new_user) if url is None else url
         if gets_webhook and user.role is not Role.ADMIN:
@@ -151,7 +156,7 @@ class RuleActions:
         return rule.replace(webhook=self.cipher.seal(url, _context(tenant)), webhook_host=host)
 
     async def _check_turn(self, user: Principal, turn: PresetTurn) -> PresetTurn:
-        """The turn with the id and the name that the camera has for its preset."""
+        """Check that the camera has the preset; return the turn with the preset's id and name."""
         presets = await self.list_presets(self._caller(user), turn.camera)
         known = {name: (id_, name) for id_, name in presets} | {each[0]: each for each in presets}
         if (found := known.get(turn.preset)) is None:
@@ -163,7 +168,7 @@ class RuleActions:
     def receivers(
         self, user: Principal, rule: NotificationRule, notification: Notification
     ) -> dict[str, Receiver]:
-        """The actions of a rule by id. The end of a problem turns no camera."""
+        """A rule's actions as receivers, by id. The end of a problem turns no camera."""
         caller, found = self._caller(user), dict[str, Receiver]()
         if rule.webhook:
             url = ""

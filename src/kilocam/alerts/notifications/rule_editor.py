@@ -56,7 +56,7 @@ class PutNotificationRule(ActionChanges, RuleConditions, OneNotificationRule):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RuleStatus:
-    """A rule, and what may keep it from firing. The texts are in its language."""
+    """A notification rule, and what may keep it from firing. The texts are in its language."""
 
     rule: NotificationRule
     fired_us: int | None
@@ -68,7 +68,7 @@ class RuleStatus:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RuleEditor:
-    """Users change their own rules, and administrators those of all.
+    """Edits notification rules: users change their own, and administrators those of all.
 
     Attributes:
         count_messages: tries a rule at some cameras, whose zones were last drawn at a time.
@@ -87,14 +87,14 @@ class RuleEditor:
     ]
 
     async def list_rules(self, caller: Caller) -> list[RuleStatus]:
-        """The rules that the caller may change, by name."""
+        """The notification rules that the caller may change, sorted by name."""
         rules = await self.service.documents.list(caller.tenant, NotificationRule)
         rules.sort(key=lambda rule: rule.name.casefold())
         rules = [rule for rule in rules if may_change(caller, rule)]
         return await self._statuses(caller, rules, await self.targets.load(caller, rules))
 
     async def put(self, caller: Caller, given: PutNotificationRule) -> RuleStatus:
-        """Add or replace a rule."""
+        """Add or replace a notification rule."""
         conditions = {name: getattr(given, name) for name in RuleConditions.model_fields}
         new = NotificationRule(id=given.id, owner=caller.actor, **conditions)
         before = _checked(caller, await self.service.documents.get_or(caller.tenant, new))
@@ -127,13 +127,13 @@ class RuleEditor:
         return (await self._statuses(caller, [rule], targets))[0]
 
     async def remove(self, caller: Caller, id_: str) -> NotificationRule:
-        """Remove a rule and its work, and return it; the inbox stays."""
+        """Remove a notification rule and stop its deliveries; its messages stay in the inbox."""
         rule = await self._get(caller, id_)
         await self.service.rules.remove(caller.tenant, rule)
         return rule
 
     async def send_test(self, caller: Caller, id_: str) -> Notification:
-        """Send a message now, once; the result has `reached` and `problem`."""
+        """Send a rule's test message now, once; the result has `reached` and `problem`."""
         rule = await self._get(caller, id_)
         test = Notification(
             id=0,
@@ -149,7 +149,10 @@ class RuleEditor:
         return await self.service.sender.send(user, rule, test)
 
     async def preview(self, caller: Caller, given: RuleConditions) -> tuple[int, int | None]:
-        """The number of messages in the last week; or in a shorter time, and its start."""
+        """Count the messages that a rule would have sent in the last week.
+
+        Also returns the start of the counted time if less than a week could be read, else None.
+        """
         rule = NotificationRule(owner=caller.actor, **dict(given))
         if rule.trigger == "health":
             raise InvalidField("rule.trigger", "not all faults are stored: choose event or search")
@@ -167,7 +170,7 @@ class RuleEditor:
         return await self.count_messages(caller, rule, named, drawn_us)
 
     async def preview_warning(self, caller: Caller, given: RuleConditions) -> str:
-        """Which events of a rule masks hide from the caller, in the present language."""
+        """A warning if masks hide the events that a rule waits for; else empty."""
         searches = self.service.searches
         listed = await searches.list_searches(caller.tenant) if given.trigger == "search" else ()
         searched = [each.condition for each in listed if each.name == given.search]
@@ -175,7 +178,7 @@ class RuleEditor:
         return await self.targets.masked_signals.warning([*searched, given], user)
 
     async def list_zones(self, caller: Caller) -> list[tuple[CameraZone, list[NotificationRule]]]:
-        """The zones of the caller's cameras, each with the rules of all users that name it."""
+        """The zones of the caller's cameras, each with the notification rules that name it."""
         targets = await self.targets.load(caller)
         naming = group_values(
             (zone, rule)
@@ -187,7 +190,7 @@ class RuleEditor:
         return [(e, naming[e]) for e in targets.zones if caller.principal.sees(e.camera)]
 
     async def mode(self, tenant: str) -> Literal["home", "away"]:
-        """The mode of all users of a tenant."""
+        """Whether the tenant is in the mode `home` or `away`, which all its users share."""
         return (await self.service.documents.get_or(tenant, Presence())).mode
 
     async def _get(self, caller: Caller, id_: str) -> NotificationRule:
@@ -196,7 +199,7 @@ class RuleEditor:
         )
 
     def _owner(self, caller: Caller, rule: NotificationRule) -> Principal:
-        """The rule of a disabled user is judged by the caller's cameras."""
+        """The user of a notification rule; the caller instead, if that user is disabled."""
         return self.service.users.principal(caller.tenant, rule.user) or caller.principal
 
     async def _check(
@@ -241,7 +244,7 @@ def _place(rule: RuleConditions) -> tuple[object, ...]:
 
 
 def may_change(caller: Caller, rule: NotificationRule) -> bool:
-    """Whether it is the caller's own rule, or the caller is an administrator."""
+    """Whether the caller may change a notification rule: its owner or an administrator."""
     return rule.owner == caller.actor or caller.principal.role is Role.ADMIN
 
 

@@ -1,4 +1,4 @@
-"""Notification rules: which occurrences a user wants to know of, and when."""
+"""Notification rules: which events, saved-search matches and faults a user is notified of."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -29,19 +29,19 @@ from kilocam.fleet import (
 )
 
 FAILING_AFTER_S = 15.0
-"""Health shows a receiver that still fails after this time: at the third attempt."""
+"""Health shows a failing receiver after this time, which is at the third attempt."""
 FaultKind = Literal["offline", "disk", "no_analysis"]
 _FIELDS_OF_ALL_TRIGGERS = ("cameras", "groups", "zones", "classes", "hours", "schedule", "timezone")
 _VAGUE_LABELS = (UNKNOWN, TEXT, "motion", "line")
-"""Any object may have caused them, so its message covers them."""
+"""Labels that any object may cause. Such an event joins an open message about any object."""
 _WITH_A_PERSON = (*KINDS, SPEECH)
-"""They come with a visitor, whose message covers them."""
+"""Kinds of event that often accompany a visitor. They join an open message about a person."""
 _DANGEROUS_ANIMALS = ("bear",)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Occurrence:
-    """An event, a match of a saved search, or a fault of a camera."""
+    """Something that a notification rule may notify of: an event, a search's match, or a fault."""
 
     kind: Literal["event", "search", "retention", "machine_away"] | FaultKind | FaultLabel
     camera: str
@@ -51,31 +51,31 @@ class Occurrence:
     machine: str = ""
     not_checked: bool = False
     checked_box: Box | None = None
-    """As in `Alert`."""
+    """The area that a vision model has judged. Users who may not see it get no notification."""
     match_key: str = ""
     detail: Mapping[str, str] = field(default_factory=dict)
-    """As in `Match`."""
+    """Facts for the message beside the event, such as the drawn rule that was hit."""
 
     @property
     def is_fault(self) -> bool:
-        """Rules for `health` apply to it."""
+        """Whether it is a fault, which only rules with the trigger `health` notify of."""
         return self.kind not in ("event", "search")
 
     @property
     def is_state(self) -> bool:
-        """It is about a taught box."""
+        """Whether it is the state of a state box, such as "gate open"."""
         return bool(self.event and self.event.state_box)
 
     @property
     def key(self) -> str:
-        """Stays the same while the event or the fault lasts."""
+        """Identifies the occurrence while it lasts, so that each rule counts it only once."""
         own = self.event.id if self.event else f"{self.kind}/{self.camera or self.machine}"
         is_unnamed = self.event and self.event.label == UNKNOWN  # it may turn out to be a person
         return self.match_key or (f"{own}/{UNKNOWN}" if is_unnamed else own)
 
 
 def match_occurrence(match: Match) -> Occurrence:
-    """An event that fits the condition of a rule."""
+    """The occurrence for an event that matches a notification rule's own condition."""
     return Occurrence(
         kind="event",
         camera=match.event.camera,
@@ -87,7 +87,7 @@ def match_occurrence(match: Match) -> Occurrence:
 
 
 def alert_occurrence(alert: Alert) -> Occurrence:
-    """The match of a saved search."""
+    """The occurrence for a match of a saved search."""
     event = alert.event
     return Occurrence(
         kind="search",
@@ -102,7 +102,7 @@ def alert_occurrence(alert: Alert) -> Occurrence:
 
 
 def fault_occurrences(events: Sequence[Event]) -> list[Occurrence]:
-    """Faults for `health` rules. These know of offline cameras from Health."""
+    """The occurrences for the faults among these events, except `offline`: Health reports that."""
     return [
         Occurrence(kind=kind, camera=event.camera, at_us=event.start_us, event=event)
         for event in events
@@ -128,7 +128,7 @@ class RuleConditions(Condition):
     per_camera: Annotated[bool, Field(description="Never combine different cameras.")] = False
 
     def wants_alert(self, occurrence: Occurrence) -> bool:
-        """Whether it waits for this match of a search; cameras and hours are not compared."""
+        """Whether this rule waits for a saved search's match, ignoring cameras and hours."""
         if (self.trigger, occurrence.kind, self.search) != ("search", "search", occurrence.search):
             return False
         zones = occurrence.event.zones if occurrence.event else ()
@@ -187,7 +187,7 @@ class Presence(Document):
 
 
 class NotificationRule(Document, RuleConditions, RuleLanguage):
-    """A stored rule of the user `owner`."""
+    """A stored notification rule of the user `owner`; the web UI calls it an alert."""
 
     KIND = "notification rule"
     MAX_COUNT = 2000
@@ -195,12 +195,12 @@ class NotificationRule(Document, RuleConditions, RuleLanguage):
     version: int = CONDITION_VERSION
     owner: str
     active_from_us: int = Field(default_factory=now_us)
-    """When it was saved, or the end of its pause."""
+    """The rule notifies from this time on: when it was saved, or the end of its pause."""
     services: tuple[str, ...] = Field(default=(), repr=False)
-    """Encrypted Apprise URLs."""
+    """The Apprise URLs to which the rule sends, encrypted."""
     service_names: tuple[str, ...] = ()
     webhook: str = Field(default="", repr=False)
-    """An encrypted URL."""
+    """The URL of the rule's webhook, encrypted; empty without one."""
     webhook_host: str = ""
     turn: PresetTurn | None = None
 
@@ -211,7 +211,10 @@ class NotificationRule(Document, RuleConditions, RuleLanguage):
 
     @property
     def needs_picture_checks(self) -> bool:
-        """A pause ends them until its last minute, so that they run again when it is over."""
+        """Whether a hidden saved search must run picture checks for this rule's description.
+
+        They stop during a pause, and begin again in its last minute.
+        """
         is_checked = bool(self.description) and not self.absence  # its watcher asks the model
         return is_checked and self.active_from_us < now_us() + MINUTE_US
 
@@ -222,14 +225,16 @@ class NotificationRule(Document, RuleConditions, RuleLanguage):
         return self.replace(language="en", other_language=code)
 
     def for_search(self, search: Condition) -> Self:
-        """The rule with the faces and names of its search, which its user may not get to see."""
+        """The rule with its saved search's faces and names, for checking permissions."""
         who = {"faces": search.faces, "names": search.names}
         return self.model_copy(update=who) if search.asks_who else self
 
     def topics_of(self, occurrence: Occurrence) -> list[str]:
-        """The topic of its own group, and then those of the groups that cover it, too.
+        """The topics of the message groups that an occurrence may join; its own topic is first.
 
-        A person is no more traffic, glass is no more barking, and each change is news.
+        Occurrences with one topic are grouped into one message. So a person is not lost in a
+        message about traffic, nor breaking glass in one about barking. Each change of a state has
+        its own topic.
         """
         if (event := occurrence.event) is None or occurrence.is_fault:
             return [""]
@@ -243,11 +248,14 @@ class NotificationRule(Document, RuleConditions, RuleLanguage):
         return [self.hash_topic(each) for each in dict.fromkeys((kind, *covering))]
 
     def hash_topic(self, topic: str) -> str:
-        """A topic as it is stored. That of people is empty, like that of an absence."""
+        """A topic as it is stored: a short hash, so that it reveals no name.
+
+        The topic of people is stored as an empty text, like that of an absence.
+        """
         return "" if topic == "person" else hash_secret(f"{self.id}/{topic}")[:8]
 
     def is_active(self, at_us: int, presence: Presence, *, is_state: bool = False) -> bool:
-        """Whether pause and mode allow a notification."""
+        """Whether the rule's pause and its home or away mode allow a notification at `at_us`."""
         # A hit or a change is found again while its event lasts. It must not count in a later mode.
         is_earlier = bool(self.rules or self.absence or is_state) and at_us < presence.since_us
         fits_mode = self.mode == "always" or (self.mode == presence.mode and not is_earlier)
@@ -257,7 +265,10 @@ class NotificationRule(Document, RuleConditions, RuleLanguage):
 def may_know(
     rule: Condition, event: Event, shown: Event | None, detail: Mapping[str, str] | None = None
 ) -> bool:
-    """A match must not tell a plate, a face or a description that is hidden in a user's view."""
+    """Whether a user may be notified of a match, given `shown`, the event as that user sees it.
+
+    The notification must not reveal a plate, a face or words that are hidden from the user.
+    """
     if shown is None or not rule.accepts_plate(shown) or not rule.accepts_name(shown):
         return False
     if detail and tells_hidden_face(detail, shown):
@@ -269,6 +280,6 @@ def may_know(
 
 
 def delivery_failure(tenant: str, rule: NotificationRule) -> LastingFailure:
-    """Shows in Health that the messages of a rule do not arrive."""
+    """The entry in Health which says that a notification rule's messages do not arrive."""
     subject = f"alert {rule.name}"
     return LastingFailure(TASK_FAILING, "outputs", subject, tenant=tenant, after_s=FAILING_AFTER_S)

@@ -5,11 +5,12 @@ from io import BytesIO
 _SIZE = (1280, 720)
 _BARS = ("white", "yellow", "cyan", "lime", "magenta", "red", "blue")
 _NOISE_SIGMA, _NOISE_SHARE = 40, 0.2
-"""Noise makes the file as large as a camera's picture, because services limit the size."""
+"""Strength of the noise that makes the file as large as a camera's picture, so that a test also
+meets a service's size limit."""
 
 
 def draw_sample_picture() -> bytes:
-    """Colour bars as a JPEG; blocks."""
+    """Draw colour bars as a JPEG for a test message; blocks."""
     from PIL import Image, ImageColor  # the control process imports this package, and never draws
 
     bars = Image.new("RGB", (len(_BARS), 1))

@@ -1,4 +1,4 @@
-"""Saves and removes searches for a caller, and the rule of an alert in words."""
+"""Saves and removes saved searches for a caller, with the notification rule that one may own."""
 
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, replace
@@ -19,9 +19,10 @@ from kilocam.fleet.access import Caller
 
 @dataclass(frozen=True, slots=True)
 class SearchEditor:
-    """The `note` of a returned search says what it does not check, or not everywhere yet.
+    """Checks, saves and removes the saved searches of a caller.
 
-    `publish` updates the regions, and gives sentences about those that lack a new search.
+    The `note` of a returned search says what it does not check, or not everywhere yet. `publish`
+    sends the searches to the regions, and returns sentences about those that lack a new one.
     """
 
     service: NotificationService
@@ -29,7 +30,7 @@ class SearchEditor:
     publish: Callable[[Caller, SavedSearch | None], Awaitable[str]]
 
     async def list_searches(self, caller: Caller) -> Sequence[SavedSearch]:
-        """All, except those with cameras or names that the caller may not see."""
+        """The saved searches, except those with cameras or names that the caller may not see."""
         searches = await self.service.searches.list_searches(caller.tenant)
         return await visible_searches(self.service.cameras, caller, searches)
 
@@ -65,7 +66,7 @@ class SearchEditor:
         return _with_note(saved, await self.publish(caller, saved))
 
     def find_receiver(self, caller: Caller, user_id: str) -> Principal | None:
-        """The named user, or else the caller; None if that is no person."""
+        """The user to notify: the named one, or else the caller; None if the caller is a token."""
         user_id = user_id or caller.principal.user
         if user_id != caller.principal.user:
             caller.need(Role.ADMIN, "an alert for another user")
@@ -74,9 +75,10 @@ class SearchEditor:
     async def add_alert(
         self, caller: Caller, search: SavedSearch, user: Principal | None, language: str
     ) -> tuple[SavedSearch, str | None]:
-        """Save the search, then the user's rule, and give its id. A repeat adds what is missing.
+        """Save a search and a notification rule for it; return the search and the rule's id.
 
-        An absence or a problem gets only the rule.
+        Repeating the call adds what is missing. A condition for an absence or a problem gets only
+        the rule.
         """
         condition, rules, searches = search.condition, self.service.rules, self.service.searches
         with use_language(language):
@@ -101,7 +103,7 @@ class SearchEditor:
         return _with_note(replace(saved, note=search.note), note, late), rule
 
     async def remove(self, caller: Caller, name: str) -> None:
-        """Remove a search; its rules go first, so that a crash leaves none without it."""
+        """Remove a saved search. Its notification rules go first, so a crash leaves no orphan."""
         await self.service.rules.remove_alert_rules(caller.tenant, name)
         await self.service.searches.delete(caller.tenant, name)
         await self.publish(caller, None)

@@ -1,4 +1,4 @@
-"""Sends notifications to the devices of a user and to the services of a rule."""
+"""Sends notifications to a user's devices, and to the services of a notification rule."""
 
 import asyncio
 import logging
@@ -45,21 +45,24 @@ if TYPE_CHECKING:  # it loads the decoders, and the control process imports this
 
 _MAX_DEVICES = 20
 _MAX_ATTEMPTS = 12
-"""They take about an hour."""
+"""Maximum number of attempts to send a notification; with their pauses they take about an hour."""
 _PICTURE_WAIT_S = 20.0
-"""Then a message goes out without its picture."""
+"""Time to wait for a notification's picture; after it, the message is sent without one."""
 _TEST = "test"
-"""The kind of a test message."""
+"""The `kind` of the notification that tests a rule's receivers."""
 _PATH_WAIT_S = 1.0
-"""Then a message goes out with a shorter story."""
+"""Time to wait for the object's path; after it, the message is sent with a shorter story."""
 _DESCRIBED_LABELS = frozenset({*SEEN_LABELS, SOUND, STATE, PACKAGE})
-"""Their messages say more than the class."""
+"""For these labels the sender reads the event, because the message says more than the class."""
 _log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NotificationSender:
-    """Sends at least once. Each message is a task, and waits only for its own receivers."""
+    """Sends each stored notification at least once.
+
+    Each message has its own task, and waits only for its own receivers.
+    """
 
     database: TenantDatabase
     documents: DocumentStore
@@ -72,13 +75,13 @@ class NotificationSender:
     searches: SavedSearchStore
     services: ServiceSender
     actions: Callable[[Principal, NotificationRule, Notification], dict[str, Receiver]]
-    """Further receivers by id: the webhook and the camera of a rule."""
+    """Gives a rule's further receivers by id: its webhook, and the camera that it turns."""
     _lines: ReceiverLines = field(default_factory=ReceiverLines, init=False)
     _health: DeliveryHealth = field(default_factory=DeliveryHealth, init=False)
     _queues: dict[tuple[str, str], DeliveryQueue] = field(default_factory=dict, init=False)
 
     def seal_service(self, tenant: str, url: str) -> str:
-        """The stored form of a service's URL."""
+        """Encrypt a service's Apprise URL for storing."""
         return self.cipher.seal(url, f"{tenant}/notification/service")
 
     def wake(self, tenant: str, region: str = "") -> None:
@@ -92,7 +95,7 @@ class NotificationSender:
         await self._queue(tenant, region).wait()
 
     async def send_due(self, tenant: str, region: str = "") -> None:
-        """Send what is due of this server or a region, or becomes due, until all has ended."""
+        """Send the due notifications of this server's or a region's events, until none is left."""
         queue, attempts = self._queue(tenant, region), dict[int, asyncio.Task[None]]()
         try:
             while True:
@@ -161,7 +164,7 @@ class NotificationSender:
         return _own(user, await self.documents.list_owned(user.tenant, PushDevice, [user.subject]))
 
     async def add_device(self, user: Principal, *, endpoint: str, p256dh: str, auth: str) -> None:
-        """Store a subscription; it belongs to the last user who sent it."""
+        """Store a browser's push subscription; it belongs to the last user who sent it."""
         if not user.user:
             raise InvalidField("endpoint", "tokens get no notifications: sign in as a user")
         device = PushDevice(
@@ -229,7 +232,10 @@ class NotificationSender:
     async def _tells_hidden_face(
         self, user: Principal, rule: NotificationRule, camera: str, event: Event | None
     ) -> bool:
-        """The title of a message tells who was there, and a permission may have ended meanwhile."""
+        """Whether sending would reveal a face or name that the user may no longer see.
+
+        The rule's title alone tells who was there, and a permission may have ended since the match.
+        """
         searches = await self.searches.list_searches(user.tenant) if rule.search else ()
         rule = next((rule.for_search(e.condition) for e in searches if e.name == rule.search), rule)
         if not rule.asks_who:
@@ -266,7 +272,10 @@ class NotificationSender:
     async def _read_event(
         self, user: Principal, stored: Notification
     ) -> tuple[Notification, Event | None]:
-        """The notification with its label, and its event: no plate or name is stored with it."""
+        """Read a notification's event, and fill in its label; the event is None if unavailable.
+
+        Plates and names are not stored with the notification, so they come from the event.
+        """
         if stored.region or stored.label in _DESCRIBED_LABELS:
             with suppress(KilocamError):  # an intruder may have cut the line: do not wait for it
                 event = await self.events.event(user, stored.camera, stored.event)
@@ -323,7 +332,7 @@ class NotificationSender:
             return False
 
     async def _read_picture(self, user: Principal, about: Notification) -> bytes:
-        """Empty if there is none: a message without a picture is better than no message."""
+        """The JPEG for a notification; empty if it cannot be read in time."""
         if about.kind == _TEST:
             return await asyncio.to_thread(draw_sample_picture)
         if about.event:
@@ -340,7 +349,11 @@ def _own(user: Principal, devices: Sequence[PushDevice]) -> list[PushDevice]:
 def _is_still_wanted(
     user: Principal, rule: NotificationRule, stored: Notification, corrected: str | None
 ) -> bool:
-    """Permissions may have changed, and so may the class of the event. A saved search may not."""
+    """Whether a stored notification should still be sent, after changes since its match.
+
+    The user may have lost the camera, or the event's class may have been corrected. A corrected
+    match of a saved search is never sent.
+    """
     if corrected == "" or (stored.camera and not user.sees(stored.camera)):
         return False
     if corrected in (None, stored.label):

@@ -17,7 +17,8 @@ if TYPE_CHECKING:
     from _typeshed import ReadableBuffer
 
 MAX_SEND_S = 1800.0
-"""Limit for the whole delivery: a server that sends a byte now and then never times out."""
+"""Time limit for the whole delivery: a server that sends a byte now and then would never time
+out."""
 CONNECT_S = 60.0
 STEP_S, TAKEN_S = 300.0, 600.0
 """Timeouts for an answer, and for the answer to the whole message (RFC 5321 section 4.5.3.2).
@@ -116,20 +117,23 @@ class SmtpMailer:
 
 
 def _greeting_name(settings: MailSettings) -> str:
-    """The sender's domain. Google's relay refuses an address, and others a name without a dot."""
+    """The name for SMTP's EHLO: the sender's domain.
+
+    Google's relay refuses an IP address, and others refuse a name without a dot.
+    """
     domain = settings.sender.rpartition("@")[2]
     return domain if "." in domain else "[127.0.0.1]"
 
 
 class _Times(NamedTuple):
-    """Timeouts for answers."""
+    """Timeouts for the mail server's answer to a command, and to the whole message."""
 
     step_s: float
     taken_s: float
 
 
 class _Client(smtplib.SMTP):
-    """Adds itself to `clients` before it connects, so that it can be cancelled at any time."""
+    """An SMTP client that can be cancelled: it adds itself to `clients` before it connects."""
 
     def __init__(self, clients: list[_Client], settings: MailSettings, times: _Times) -> None:
         self._prepare(clients, times)

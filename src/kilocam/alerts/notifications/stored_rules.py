@@ -35,19 +35,19 @@ _MAX_TITLE_LENGTH = 100
 
 @dataclass(frozen=True, slots=True)
 class NameChange:
-    """`new` is empty if the person was removed."""
+    """The renaming of a known person, to apply to conditions; `new` is empty for a removal."""
 
     old: str
     new: str
     keeps_old: bool
-    """A listed plate still has the old name."""
+    """Whether conditions keep the old name too, because a listed plate still has it."""
 
     def concerns(self, condition: Condition) -> bool:
         """Whether a condition has to change."""
         return self.names(condition) != condition.names
 
     def names(self, condition: Condition) -> tuple[str, ...]:
-        """The names of a condition afterwards."""
+        """The `names` of a condition after this change."""
         others = [each for each in condition.names if not is_same_name(each, self.old)]
         if len(others) == len(condition.names):
             return condition.names
@@ -55,7 +55,10 @@ class NameChange:
         return tuple(dict.fromkeys(names))[:MAX_NAMES]
 
     def title(self, text: str) -> str:
-        """A title without the old name, and without its parts: most have only the first name."""
+        """A rule's or search's title with the old name replaced, also a single word of it.
+
+        Most titles have only the first name.
+        """
         if self.keeps_old:
             return text
         old = "|".join(map(re.escape, [self.old, *self.old.split()]))
@@ -65,13 +68,13 @@ class NameChange:
 
 @dataclass(frozen=True, eq=False, kw_only=True)
 class RuleWatch(Watch):
-    """A stored rule; `name` is its id."""
+    """A stored notification rule as the matcher uses it; `name` is the rule's id."""
 
     condition: NotificationRule
 
 
 class RuleCursor(Document):
-    """Up to where the rules of a tenant have been applied."""
+    """Up to which event change and search match a tenant's notification rules were applied."""
 
     KIND = "notification cursor"
 
@@ -79,11 +82,15 @@ class RuleCursor(Document):
     events: str
     alerts: int
     checked: int = 0
-    """The last alert of the searches that check pictures for rules."""
+    """The number of the last handled match of the hidden searches that run picture checks for
+    rules."""
 
 
 class StoredRules:
-    """A rule with a description is matched through a saved search that no user sees."""
+    """Stores a tenant's notification rules, and caches them for the matcher.
+
+    A rule with a description is matched through a hidden saved search, which this class maintains.
+    """
 
     def __init__(
         self, database: TenantDatabase, searches: SavedSearchStore, events: EventQueries
@@ -95,11 +102,11 @@ class StoredRules:
         self._events = events
         self._cache = WatchCache(_SQL["rules_version"], _SQL["rules"], _parse_rule)
         self._checked = Cache[str, list[RuleWatch]](10_000)
-        """By tenant: the rules that have such a search now."""
+        """By tenant: the rules for which a hidden search with picture checks exists now."""
         self._locks = defaultdict[str, asyncio.Lock](asyncio.Lock)
 
     async def load(self, tenant: str) -> Watches[RuleWatch]:
-        """The present rules. Their searches follow each change, also the removal of a user."""
+        """Load a tenant's notification rules, and bring their hidden searches up to date."""
         async with self._locks[tenant]:  # an older list must not undo the searches of a newer one
             async with tenant_transaction(self._database, tenant) as transaction:
                 rules = await self._cache.load(transaction, tenant)
@@ -118,9 +125,10 @@ class StoredRules:
     async def add_alert_rule(
         self, user: Principal, search: str, language: str, condition: Condition | None = None
     ) -> str:
-        """Give a user a rule that belongs to a saved search, unless it exists; return its id.
+        """Give a user a notification rule for a saved search, unless it exists; return its id.
 
-        With a `condition` that no search can have, the rule has it itself, under that name.
+        With `condition`, for an absence or a problem, there is no saved search. The rule then holds
+        the condition itself, and is named `search`.
         """
         rule = NotificationRule(
             id=_alert_rule_id(user.subject, search),
@@ -143,13 +151,13 @@ class StoredRules:
         return rule.id
 
     async def remove_alert_rules(self, tenant: str, search: str) -> None:
-        """Remove the rules that `add_alert_rule` has made for a saved search."""
+        """Remove the notification rules that `add_alert_rule` has made for a saved search."""
         for each in (await self.load(tenant)).all:
             if each.condition.search == search and owns_search(each.condition):
                 await self._drop(tenant, each.condition)
 
     async def put(self, tenant: str, rule: NotificationRule) -> None:
-        """Store a rule; the first one of a tenant begins with the next event."""
+        """Store a notification rule. A tenant's first rule applies only to events from now on."""
         rules = await self.load(tenant)
         if not rules.all:
             _, alerts = await self._searches.alerts(tenant, limit=1)
@@ -161,7 +169,10 @@ class StoredRules:
             await self._drop_own_search(tenant, before.condition, is_removed=False)
 
     async def remove(self, tenant: str, rule: NotificationRule) -> None:
-        """End all work of a rule. Its search goes first, so that a crash leaves none unseen."""
+        """Remove a notification rule, its pending deliveries and the search that it owns.
+
+        The search goes first, so that a crash leaves none without its rule.
+        """
         await self._drop_own_search(tenant, rule, is_removed=True)
         await self._drop(tenant, rule)
         await self.load(tenant)
@@ -186,11 +197,14 @@ class StoredRules:
                 await self._searches.delete(tenant, rule.search)
 
     async def forget_person(self, tenant: str, name: str) -> None:
-        """Take a name out of all rules and searches; those without another name are removed."""
+        """Remove a person's name from all rules and searches; delete those with none left."""
         await self.rename_person(tenant, name, "")
 
     async def rename_person(self, tenant: str, old: str, new: str) -> None:
-        """Let rules and searches follow a person. They keep a name that a listed plate has."""
+        """Rename a person in all rules and searches.
+
+        The old name stays if a listed plate has it.
+        """
         plates = KnownNames(plates=await PlateDirectory(self._documents).load(tenant))
         change = NameChange(old, new, keeps_old=plates.find(old) is not None)
         rules = [each.condition for each in (await self.load(tenant)).all]
@@ -207,7 +221,10 @@ class StoredRules:
     async def _rename_in_search(
         self, tenant: str, old: SavedSearch, rules: Sequence[NotificationRule], change: NameChange
     ) -> None:
-        """Programs know a search by its name, so that changes only for a removal."""
+        """Apply a name change to a saved search and to its notification rules.
+
+        Programs know a search by its title, so the title changes only when the person is removed.
+        """
         condition = old.condition.model_copy(update={"names": change.names(old.condition)})
         new = replace(old, query="", condition=condition)
         if not change.new and (title := change.title(old.name)) != old.name:
@@ -239,7 +256,7 @@ class StoredRules:
 
 
 def owns_search(rule: NotificationRule) -> bool:
-    """Whether `add_alert_rule` has made it for its search, so that the two end together."""
+    """Whether a rule was made together with its saved search, so that both are removed together."""
     return rule.trigger == "search" and rule.id == _alert_rule_id(rule.owner, rule.search)
 
 

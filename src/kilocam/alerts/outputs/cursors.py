@@ -39,7 +39,7 @@ class OutputDeadLetter:
     camera: str
     why: str
     body: dict[str, Any]
-    """The refused message; `Any`: JSON."""
+    """The refused message, as JSON."""
     at_us: int
 
 
@@ -60,7 +60,10 @@ class OutputStatus:
 
 
 def cursor_name(stream: StreamSettings) -> str:
-    """Cursors of alerts differ from those of events; names of outputs have no dot."""
+    """The name of an output's cursor, with `.alerts` if it sends saved-search matches.
+
+    The two kinds of cursor cannot be exchanged. No output's own name has a dot.
+    """
     return f"{stream.name}.alerts" if stream.alerts else stream.name
 
 
@@ -200,7 +203,10 @@ class OutputStatusReader:
 
 
 def make_dead_letter(item: OutgoingEvent, why: str, at_us: int) -> OutputDeadLetter:
-    """Create the dead letter of a refused event; without its face, as the person may be removed."""
+    """Create the dead letter of a refused event.
+
+    The face is left out, because the person may be removed later.
+    """
     body = {name: "" if name in _FACE_FIELDS else value for name, value in item.body.items()}
     return OutputDeadLetter(
         place=item.cursor, event=item.id, camera=item.camera, why=why, body=body, at_us=at_us

@@ -36,7 +36,7 @@ _log = logging.getLogger(__name__)
 
 _Work = Callable[[], Coroutine[None, None, None]]
 MAX_TRIES = 5
-"""Attempts to deliver a refused message."""
+"""Number of attempts to deliver a refused message before it becomes a dead letter."""
 MAX_REFUSED_IN_A_ROW = 10
 FIRST_RETRY_S, LONGEST_RETRY_S = 0.5, 60.0
 DELIVER_TIMEOUT_S = 120.0
@@ -97,9 +97,9 @@ class Delivery:
             is_reported=not has_stored_state,
         )
         self._tries = 0
-        """Attempts to deliver the next message alone."""
+        """Number of refused attempts to deliver the next message on its own."""
         self._in_a_row = 0
-        """Dead letters since the last accepted message."""
+        """Number of dead letters since the last accepted message."""
 
     @property
     def problem(self) -> str:
@@ -220,7 +220,7 @@ class Delivery:
 
 
 class OutputStateWriter:
-    """Runs beside the delivery, whose pauses can last an hour."""
+    """Stores an output's state for Health. It has its own task, as a delivery may pause an hour."""
 
     def __init__(self, delivery: Delivery, store: OutputCursorStore, clock: Clock) -> None:
         self._delivery = delivery
@@ -230,13 +230,13 @@ class OutputStateWriter:
         self._due_us = 0
 
     async def run(self) -> None:
-        """Follow the delivery until cancelled."""
+        """Store the delivery's state at intervals, until cancelled."""
         operation = f"output {self._delivery.name}: storing its state"
         retry = RetryDelay(_log, operation, first_s=1, longest_s=10, tenant=self._store.tenant)
         await retry.repeat(self.write, every_s=1)
 
     async def write(self) -> None:
-        """Store a changed state at once, and an unchanged one as a sign of life."""
+        """Store a changed state at once, and an unchanged one now and then as a heartbeat."""
         delivery, now_us = self._delivery, self._clock.monotonic_us()
         state = bool(delivery.problem), delivery.failed_us
         if not delivery.is_sending or (state == self._stored and now_us < self._due_us):

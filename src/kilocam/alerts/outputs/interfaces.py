@@ -36,9 +36,9 @@ class OutgoingEvent:
     body: Mapping[str, Any]
     """The message; `Any`: JSON."""
     imported: ImportedRange | None = None
-    """The imported footage in which it began."""
+    """The range of imported footage in which the event began; None for a live event."""
     read_boxes: tuple[str, ...] = ()
-    """For the masks of a central server: see `EventAttributes`."""
+    """Where its plate, face and tags were read, so that a central server can apply its masks."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -50,7 +50,7 @@ class OutgoingBatch:
     after: str
     """The cursor after all changes that were read."""
     more: bool
-    """Whether more changes may wait."""
+    """Whether more changes may be waiting after this batch."""
 
 
 class ChangeSource(Protocol):

@@ -81,10 +81,10 @@ class KafkaOutput:
         self._delivery_s = delivery_s
         self._leaving = threading.Event()
         self._noted = ""
-        """The last error reported by the library: `_AUTHENTICATION`, `_RESOLVE`."""
+        """The name of the last error that librdkafka reported, such as `_AUTHENTICATION`."""
 
     async def __aenter__(self) -> Self:
-        """The producer is created with the first batch."""
+        """Do nothing yet: the producer is created with the first batch."""
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -94,7 +94,7 @@ class KafkaOutput:
         self._thread.shutdown(wait=False)
 
     async def probe(self) -> str:
-        """List all topics; asking for one could create it."""
+        """Test the connection by listing all topics; asking for the one topic could create it."""
         return await asyncio.get_running_loop().run_in_executor(self._thread, self._probe)
 
     def _probe(self) -> str:
@@ -114,10 +114,10 @@ class KafkaOutput:
         return f"{self._shown} is not listed: create it, unless the brokers create topics"
 
     async def idle(self) -> None:
-        """Kafka needs no keep-alive."""
+        """Do nothing, because Kafka needs no keep-alive."""
 
     async def deliver(self, items: Sequence[OutgoingEvent], after: str) -> None:
-        """Return once the brokers have acknowledged all."""
+        """Send events, and return once the brokers have acknowledged all of them."""
         del after
         values = [
             (f"{item.tenant}/{item.camera}".encode(), json.dumps(dict(item.body)).encode())

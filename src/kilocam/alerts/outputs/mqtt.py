@@ -39,9 +39,10 @@ from kilocam.core.settings import StreamSettings
 ACKNOWLEDGED_S = 20.0
 _REMOVAL_S = 120.0
 _RETAINED_S = 1.0
-"""MQTT does not mark the last retained message; so long a silence counts as their end."""
+"""After this time without a message, all retained ones count as received: MQTT does not mark the
+last."""
 _PROBLEM_VALID_S = 30.0
-"""Each turn reports it again, so it ends with its cause or with the output."""
+"""How long Health shows a problem of this output. Each turn reports it again while it lasts."""
 _PORTS = {"mqtt": 1883, "mqtts": 8883}
 _log = logging.getLogger(__name__)
 
@@ -114,13 +115,13 @@ class MqttOutput:
         self._connection: MqttConnection | None = None
         self._incoming = IncomingLimit(clock)
         self._overrun = ""
-        """The last limit that the broker has broken."""
+        """The last limit on incoming traffic that the broker has exceeded; empty if none."""
         self._commands_paused_until_us: int | None = None
         self._sizes = BrokerSizeLimit(clock)
         self._retaining: list[int] = []
         """Sizes of the retained messages that this connection has not had acknowledged."""
         self._tasks: list[asyncio.Task[None]] = []
-        """They last as long as the connection."""
+        """The tasks that listen and publish pictures; they end with the connection."""
         self._bridge = HomeBridge(stream, home, clock, self._status) if home else None
         self._has_output = has_output or (lambda name: name == stream.name)
         self._discovery = EntityDiscovery(stream, self._has_output)
@@ -131,7 +132,7 @@ class MqttOutput:
         unknown."""
 
     async def __aenter__(self) -> Self:
-        """The connection is made with the first batch."""
+        """Do nothing yet: the connection is made with the first batch."""
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -168,7 +169,11 @@ class MqttOutput:
             await self._remove_entities()
 
     async def _remove_entities(self) -> None:
-        """The states go first: another output answers a removed entity by publishing its own."""
+        """Remove this output's retained messages from the broker, the states first.
+
+        Another output republishes an entity when it sees it removed, and its new state must not be
+        deleted.
+        """
         topics = sorted({*self._retained, self._status}, key=lambda each: each.endswith("/config"))
         for batch in batched(topics, self.max_batch, strict=False):
             await asyncio.gather(*(self._retain(topic, b"") for topic in batch))
@@ -189,7 +194,7 @@ class MqttOutput:
         return f"{self._shown}: {'; '.join(problems)}" if problems else ""
 
     async def probe(self) -> str:
-        """Log in under another id: a broker disconnects the running client with the same one."""
+        """Test the login, with another client id so that the running client is not disconnected."""
         connection = await self._new_connection(is_second=True)
         try:
             async with self._acknowledged():
@@ -203,7 +208,7 @@ class MqttOutput:
         await self.deliver((), "")
 
     async def deliver(self, items: Sequence[OutgoingEvent], after: str) -> None:
-        """Return once the broker has acknowledged all."""
+        """Publish events and changed sensors; return once the broker has acknowledged all."""
         del after
         await self._deliver_events(items)
         if self._bridge:
@@ -336,7 +341,10 @@ class MqttOutput:
         await connection.close()
 
     def _note_overrun(self, overrun: str) -> None:
-        """Give up the entities first, then the commands: a retained message would come again."""
+        """React to a broker that sends too much: stop reading entities, and next time commands too.
+
+        Subscribing again would only bring the same retained messages again.
+        """
         _log.warning("%s was disconnected: %s", self._shown, overrun)
         if self._overrun:
             self._commands_paused_until_us = self._clock.monotonic_us() + HOUR_US

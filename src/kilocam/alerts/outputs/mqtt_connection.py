@@ -38,7 +38,9 @@ class IncomingMessage(NamedTuple):
 
 
 class MqttConnection:
-    """Methods raise `aiomqtt.MqttError`. Call `close` at the end, also if `open` has failed.
+    """A connection to an MQTT broker that limits what the broker may send.
+
+    Methods raise `aiomqtt.MqttError`. Call `close` at the end, also if `open` has failed.
 
     Attributes:
         overrun: the limit that the broker has broken, which ended the connection; else empty.
@@ -102,7 +104,10 @@ class MqttConnection:
                 yield self._waiting.popleft()
 
     async def _while_connected(self, call: asyncio.Task[Any]) -> None:
-        """The library's calls would wait for their time limit after the connection has ended."""
+        """Await a call of the library, but raise as soon as the connection ends.
+
+        The call itself would wait for its time limit.
+        """
         try:
             await asyncio.wait([call, self._ended], return_when=asyncio.FIRST_COMPLETED)
             if not call.done():  # the last packet may be its answer, such as a refused login

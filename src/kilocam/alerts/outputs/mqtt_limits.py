@@ -5,13 +5,15 @@ from kilocam.core import HOUR_US, MINUTE_US, Clock
 MAX_PACKET_BYTES = 1_000_000
 MAX_BYTES_PER_MINUTE = 64_000_000
 MAX_PACKETS_PER_MINUTE = 100_000
-"""The retained entities of all cameras arrive at once: 30 of 600 bytes for each camera."""
+"""Limit for packets from the broker. It allows for the retained entities of all cameras at once: 30
+of 600 bytes each."""
 MAX_WAITING_BYTES = 4_000_000
 MAX_WAITING_PACKETS = 10_000
 MAX_LOSSES = 3
-"""Lost connections in a row after which a message counts as too large."""
+"""After this number of connections lost in a row while sending, a message counts as too large."""
 _MAX_CONTROL_BYTES = 16
-"""Of other packets than PUBLISH; paho makes an object of each byte of a SUBACK."""
+"""Size limit for packets other than PUBLISH, because paho makes an object of each byte of a
+SUBACK."""
 _PUBLISH, _QOS_2 = 3, 0x04
 _REMEMBER_US = 24 * HOUR_US
 
@@ -47,7 +49,7 @@ class IncomingLimit:
 
 
 class BrokerSizeLimit:
-    """Learns which messages are too large: MQTT 3.1.1 lets a broker only close the connection."""
+    """Learns a broker's size limit from lost connections, as MQTT 3.1.1 has no way to tell it."""
 
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
@@ -61,12 +63,12 @@ class BrokerSizeLimit:
         return self._max_bytes if self._clock.monotonic_us() < self._until_us else None
 
     def note_taken(self, size: int) -> None:
-        """The broker has acknowledged a message."""
+        """Note that the broker has acknowledged a message of this size."""
         self._taken_bytes = max(self._taken_bytes, size)
         self._losses = [each for each in self._losses if each > size]
 
     def note_lost(self, size: int) -> None:
-        """The connection has ended, and this was the largest message on its way."""
+        """Note that the connection ended while the largest message in flight had this size."""
         self._losses.append(size)
         if len(self._losses) >= MAX_LOSSES:
             least, self._losses = min(self._losses), []

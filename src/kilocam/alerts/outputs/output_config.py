@@ -17,9 +17,11 @@ _NEEDS = {
     "mqtt": ("aiomqtt", "aiomqtt"),
     "parquet": ("pyarrow", "pyarrow"),
 }
-"""Module and package of each kind; those for Kafka and Parquet are optional extras."""
+"""The module and the package that each kind of output needs; Kafka's and Parquet's are optional
+extras."""
 RESTRICTABLE_KINDS = ("webhook", "mqtt")
-"""They can keep to a tenant's networks. A Kafka broker sends its clients to further addresses."""
+"""The kinds of output that can be confined to a tenant's networks. Kafka cannot: a broker sends its
+clients to further addresses."""
 _TOPIC = re.compile(r"[A-Za-z0-9._-]{1,249}")
 _BROKER = re.compile(r"([\w.-]+|\[[0-9A-Fa-f:.]+\]):\d{1,5}")
 
@@ -144,4 +146,5 @@ _CHECKS: dict[str, Callable[[StreamSettings], str]] = {
     "mqtt": _mqtt,
     "parquet": _parquet,
 }
-"""Each returns the problem of the settings, or an empty text."""
+"""For each kind of output, the function that returns the problem of its settings, or an empty
+text."""

@@ -127,7 +127,10 @@ class OutputList(WholeList[OutputOut]):
 
 @dataclass(frozen=True, slots=True)
 class OutputEditor:
-    """`statuses` also has the outputs of the settings file."""
+    """Lists, adds, changes and removes a tenant's outputs for a caller.
+
+    `statuses` also knows the outputs of the settings file.
+    """
 
     fleet: Fleet
     cipher: AddressCipher
@@ -187,7 +190,10 @@ class OutputEditor:
         await self.fleet.documents.remove(caller.tenant, StoredOutput, output.id)
 
     def _open(self, caller: Caller, output: StoredOutput) -> StreamSettings | None:
-        """The settings, unless their key is lost, or the owner has made them for a tenant."""
+        """Decrypt an output's settings; None if the key is lost, or the caller may not see them.
+
+        Another tenant may not see those that the installation's owner has made for it.
+        """
         if caller.is_owner or output.restricted:
             with suppress(DecryptionFailed):
                 return output.settings(caller.tenant, self.cipher, self.data)

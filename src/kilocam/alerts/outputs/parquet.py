@@ -54,11 +54,11 @@ COLUMNS = pa.schema(
         pa.field("clip_url", pa.string()),
     ]
 )
-"""The tenant is in the path, as usual for hive partitioning."""
+"""The columns of a Parquet file. The tenant is only in the path, as usual for Hive partitioning."""
 
 
 class ParquetOutput:
-    """Writes to a directory."""
+    """Writes events as Parquet files into a directory."""
 
     max_batch = 10_000
 
@@ -69,11 +69,11 @@ class ParquetOutput:
         self._thread = ThreadPoolExecutor(1, thread_name_prefix=f"parquet-{stream.name}")
 
     async def __aenter__(self) -> Self:
-        """Directories are created with their first file."""
+        """Do nothing yet: directories are created with their first file."""
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        """An unfinished file is completed, and replaced later."""
+        """Stop without waiting. A file in progress is completed, and replaced at the next start."""
         self._thread.shutdown(wait=False)
 
     async def probe(self) -> str:
@@ -90,7 +90,7 @@ class ParquetOutput:
             file.write(b"kilocam")
 
     async def idle(self) -> None:
-        """Files need no keep-alive."""
+        """Do nothing, because files need no keep-alive."""
 
     async def deliver(self, items: Sequence[OutgoingEvent], after: str) -> None:
         """Return once all events are synced to disk."""
@@ -122,7 +122,7 @@ def _write_whole(table: pa.Table, file: Path) -> None:
 
 
 def _name_position(cursor: str) -> str:
-    """A cursor may have the id of a hidden event, so a name gets only a hash of that part."""
+    """A cursor as part of a file name. Its event id is hashed, as the event may be hidden."""
     if not cursor:
         return "first"
     return f"{cursor.partition('-')[0]}-{blake3(cursor.encode()).hexdigest(16)}"

@@ -11,7 +11,8 @@ from kilocam.events.plates.disclosure import LoadPlates
 
 RESEND_KIND = "resend_dead_letters"
 REFUSING_KINDS = ("webhook", "kafka", "mqtt")
-"""Only these make dead letters, and take a second sender beside the running one."""
+"""The kinds of output whose receivers can refuse a message, and so make dead letters. They also
+allow a second sender beside the running one."""
 _SQL = load_queries("kilocam.alerts.outputs")
 _STEP_LETTERS = 50
 _TURN_S = 2.0
@@ -24,7 +25,9 @@ async def resend_dead_letters(
     apply_masks: Callable[[str, str, OutgoingEvent], Awaitable[OutgoingEvent | None]],
     run: OperationRun,
 ) -> NextStep | Finished:
-    """One step. `open_output` and `apply_masks` take a tenant and the name of a cursor.
+    """Send the next batch of an output's dead letters, as one step of the operation.
+
+    `open_output` and `apply_masks` take a tenant and the name of a cursor.
 
     A letter that a mask hides by now is deleted without being sent, and counts as `hidden`.
     """
@@ -66,7 +69,10 @@ async def resend_dead_letters(
 
 
 def _message(letter: Row, *, has_plates: bool) -> OutgoingEvent:
-    """`REFUSING_KINDS` read only tenant, camera and body. Plates may have been switched off."""
+    """Rebuild the message of a dead letter, without its plate if plates are now switched off.
+
+    Times and label stay empty, because these outputs read only tenant, camera and body.
+    """
     body = letter["body"]
     if body.get("plate") and not has_plates:
         body = {**body, "plate": "", "known_plates": [], "plate_match": ""}

@@ -1,4 +1,4 @@
-"""Stores which events an output has sent, so that no withdrawal tells of a hidden one.
+"""Stores which events an output has sent, so that no withdrawal reveals a hidden event.
 
 A withdrawn event has no place any more that could be compared with masks. Events of cameras without
 a mask are stored too, because a mask may be drawn before they are withdrawn.
@@ -17,7 +17,7 @@ _SQL = load_queries("kilocam.alerts.outputs")
 
 @dataclass(frozen=True, slots=True)
 class SentEvents:
-    """The events of the output with the cursor `stream`. All methods may raise `DatabaseError`."""
+    """Records the events sent by the output with the cursor `stream`; may raise `DatabaseError`."""
 
     database: TenantDatabase
     tenant: str

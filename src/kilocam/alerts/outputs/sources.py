@@ -1,4 +1,4 @@
-"""The changes that outputs send: events, and alerts of saved searches."""
+"""The changes that outputs send: events, and the matches of saved searches (alerts)."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -36,11 +36,11 @@ _NAMED = frozenset(SEEN_LABELS) - {UNKNOWN}
 
 
 async def _without_plates(_tenant: str) -> None:
-    """Plates are sent only by a source that can ask whether they are switched on."""
+    """The default `LoadPlates`, which hides all plates."""
 
 
 async def _without_people(_tenant: str) -> KnownPeople:
-    """The same holds for faces."""
+    """The default `LoadPeople`, which hides all faces."""
     return NO_PEOPLE
 
 
@@ -49,8 +49,8 @@ class EventChangeSource:
 
     Without `classes` these are all events but unknown things, unless `is_complete`. Events of
     imported footage would trigger automations, so they need `with_imported`. Hidden events need
-    `unmasked`. Of a masked camera, it withdraws only the events that were read for `output`, which
-    is the name of a cursor.
+    `unmasked`. For a camera with masks, a withdrawal is sent only if the output, whose cursor is
+    named `output`, got the event.
     """
 
     def __init__(
@@ -76,8 +76,9 @@ class EventChangeSource:
         self._tenant = tenant
         self._labels = set(stored_labels(classes))
         self._withdrawn: dict[str, tuple[str, ...]] = {}
-        """For the cursors before and after the last batch: the events that were withdrawn up to
-        there because of their class. Each of their later changes would withdraw them again."""
+        """For the cursors before and after the last batch: the ids of the events that were already
+        withdrawn because their class is no longer wanted. So their later changes do not withdraw
+        them again."""
 
     async def now_at(self) -> str:
         """The cursor after the last change, at which a new output begins."""
@@ -136,7 +137,7 @@ class EventChangeSource:
     async def _wanted(
         self, found: Sequence[Event | WithdrawnEvent], withdrawn: dict[str, None]
     ) -> Sequence[Event | WithdrawnEvent]:
-        """The changes of wanted classes. An event that has left them is withdrawn, once."""
+        """Keep the changes of wanted classes; withdraw, once, an event that has left them."""
         others = [each for each in found if not self._is_wanted(each)]
         former = await self._events.former_labels(self._tenant, others, self._labels or _NAMED)
         wanted: list[Event | WithdrawnEvent] = []
@@ -164,7 +165,7 @@ class EventChangeSource:
 
 
 class AlertSource:
-    """Alerts of one tenant's saved searches; an event comes once for each search."""
+    """The matches of one tenant's saved searches; an event comes once for each search."""
 
     def __init__(
         self,
@@ -184,11 +185,11 @@ class AlertSource:
         self._labels = set(stored_labels(classes))
 
     async def now_at(self) -> str:
-        """The number of the last alert."""
+        """The number of the last saved-search match, at which a new output begins."""
         return str((await self._searches.alerts(self._tenant, limit=1))[1])
 
     async def read(self, after: str, limit: int) -> OutgoingBatch:
-        """Read at most `limit` alerts after a number; those of unwanted classes are left out."""
+        """Read at most `limit` matches after a number; those of unwanted classes are left out."""
         with for_output(self._tenant, unmasked=self._unmasked):
             found, last = await self._searches.alerts(
                 self._tenant, int(after or 0), limit=min(limit, _PAGE)
@@ -216,7 +217,7 @@ class AlertSource:
 
 
 async def mask_message(events: EventQueries, message: OutgoingEvent) -> OutgoingEvent | None:
-    """A message of an earlier time without what masks hide from the present audience, or None."""
+    """Apply today's masks to a stored message, such as a dead letter; None if they hide it."""
     hidden = (await load_masks(events.database)).get(message.camera)
     if not hidden or message.body.get("withdrawn"):
         return message

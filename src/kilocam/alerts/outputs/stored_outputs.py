@@ -15,22 +15,24 @@ from kilocam.fleet import AddressCipher, Document, random_id
 
 _SQL = load_queries("kilocam.alerts.outputs")
 CURSOR_MARK = "~"
-"""In the name of the cursor of a stored output, and in no name of the settings file."""
+"""Separates name and serial in a stored output's cursor name. No output of the settings file can
+contain it."""
 
 
 class StoredOutput(Document):
-    """The id is the output's name."""
+    """An output that was added through the API; the id is its name."""
 
     KIND = "output"
     MAX_COUNT = 20
 
     sealed: str = ""
-    """Its `StreamSettings`."""
+    """The output's `StreamSettings` as encrypted JSON."""
     alerts: bool = False
     restricted: bool = False
-    """A further tenant gave the address, so its network rule applies to each connection."""
+    """Whether a tenant other than the owner gave the address, so that its network rule applies."""
     serial: str = Field(default_factory=random_id)
-    """Tells it from an earlier output of this name."""
+    """A random id, so that a new output does not inherit the cursor of a removed one with its
+    name."""
     changed_us: int = 0
 
     @property
@@ -61,7 +63,7 @@ class StoredOutput(Document):
 
 
 class AnnouncedOutput(StoredOutput):
-    """An MQTT output, also of a settings file, until its entities have left the broker."""
+    """A copy of an MQTT output's settings, kept to remove its entities once it is deleted."""
 
     KIND = "announced output"
     MAX_COUNT = 100
@@ -92,6 +94,6 @@ async def load_stored_outputs(
 
 
 async def load_announced_outputs(control: ControlDatabase) -> set[tuple[str, AnnouncedOutput]]:
-    """Those of all tenants whose shard answers; raises `DatabaseError`."""
+    """The stored copies of MQTT outputs, of all tenants whose shard answers; may raise."""
     read = await control.fetch_tenants(_SQL["stored_outputs"], AnnouncedOutput.KIND)
     return {(row["tenant"], AnnouncedOutput(**row["data"])) for row in read.rows}

@@ -49,7 +49,8 @@ from kilocam.recording.log import Archive
 
 _FOLLOW_S = 2.0
 _ANNOUNCE_S, _UNANNOUNCED_S = 600.0, 3600.0
-"""An output may be in another machine's file, which shows that by storing it again and again."""
+"""How often an MQTT output's settings are stored again, and how long without that until it counts
+as removed. It may be in the settings file of another machine."""
 _GIVE_UP_US = 30 * DAY_US
 _log = logging.getLogger(__name__)
 
@@ -135,7 +136,7 @@ class OutputRunner:
             self._removals[new] = group.create_task(self._remove_entities(*new))
 
     async def _announce(self, stream: StreamSettings, stored: StoredOutput | None) -> None:
-        """Keep the login of a broker, which is needed once more after the output's removal."""
+        """Store an MQTT output's login, needed to remove its entities once it is deleted."""
         output = AnnouncedOutput(
             id=stream.name, restricted=bool(stored and stored.restricted), is_in_file=not stored
         )
@@ -148,7 +149,7 @@ class OutputRunner:
             await _quiet_retry(f"storing output {stream.name}").repeat(store, every_s=_ANNOUNCE_S)
 
     async def _remove_entities(self, tenant: str, old: AnnouncedOutput) -> None:
-        """Try until cancelled, which follows the removal of the document."""
+        """Remove a deleted output's Home Assistant entities from its broker; retries until done."""
 
         async def remove() -> None:
             if self._clock.wall_us() - old.changed_us < _GIVE_UP_US:
@@ -206,7 +207,7 @@ class OutputRunner:
         return self._names is None or (tenant, name) in self._names
 
     async def _second_output(self, tenant: str, cursor: str) -> Output:
-        """A further connection to the receiver of an output, with its present settings."""
+        """Open a second connection to an output's receiver, to resend events that it refused."""
         stream, stored = await self._find_output(tenant, cursor)
         if stream.kind not in REFUSING_KINDS:
             raise OperationFailed(f"output {stream.name!r} has another kind now: change it back")

@@ -44,7 +44,7 @@ async def open_camera(
 async def _fetch_first(
     address: SnapshotAddress, dialler: Dialler, pins: CertificatePins | None, within_s: float
 ) -> SnapshotConnection | None:
-    """None if the address only looked like a snapshot address."""
+    """Fetch the first picture. None if the address was only guessed to give snapshots, wrongly."""
     from kilocam.cameras.ingest.snapshot_client import (  # imports h11
         NoSnapshotAddress,
         SnapshotClient,
@@ -85,7 +85,7 @@ def start_session(
     on_end: Callable[[AnySession, ConnectFailed], None],
     session_count: Callable[[], int] = lambda: 1,
 ) -> AnySession:
-    """Create the reader of a connection; `RtspSession` describes the arguments."""
+    """Create the session object that reads an open connection; see `RtspSession` for arguments."""
     if isinstance(connected, SnapshotConnection):
         return SnapshotSession(
             session=session,

@@ -35,7 +35,7 @@ class CameraState(StrEnum):
 class CameraStatus(NamedTuple):
     """The state of a camera; `cause` and `reason` say why it is not recorded.
 
-    `reason` without `cause` is a problem with footage that is recorded.
+    If only `reason` is set, the camera is recorded, but its footage has a problem.
 
     A tuple, because each request creates a thousand of them.
     """
@@ -51,7 +51,7 @@ class CameraStatus(NamedTuple):
     packets: int
     bytes: int
     frames: int
-    """Totals since the start of the recorder."""
+    """Like `packets` and `bytes`, a total since the start of the recorder."""
     quirks: tuple[str, ...]
     pipeline: str
     """The pipeline that converts the stream to RTSP, for `gst-launch-1.0`; empty without one."""
@@ -62,4 +62,4 @@ class CameraStatus(NamedTuple):
     transport: str = ""
     """The transport in use, see `CameraConnection`."""
     lost_packets: int = 0
-    """Packets that UDP has lost since the start of the recorder."""
+    """Number of packets lost over UDP since the start of the recorder."""

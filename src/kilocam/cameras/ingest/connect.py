@@ -43,18 +43,18 @@ HANDSHAKE_S = 10.0
 ADDRESS_S = 2.0
 """Timeout for each address of a host before the next one is tried."""
 HANDSHAKE_BYTES = 4 << 20
-"""Data accepted before PLAY succeeds. No camera needs this much for its answers and first packets.
-"""
+"""Maximum bytes accepted from a camera before PLAY succeeds; far more than any camera needs."""
 FORMATS_S = 3.0
 """Time to detect the format of a track that may have several."""
 UDP_FIRST_PACKET_S = 5.0
-"""Without a datagram for this long, a firewall is in the way."""
+"""If no datagram arrives within this time after PLAY, UDP counts as blocked by a firewall."""
 STALE_SESSION_US = 65_000_000
-"""After this time the camera has ended a broken session by itself."""
+"""A camera ends a broken session by itself within this time, so no later TEARDOWN is sent."""
 LATE_TEARDOWN_S = 2.0
 _CLOCK = SystemClock()
 _READ_BYTES = 16_384
-"""Limits the work for a read that has only small messages to 30 ms, as other cameras wait."""
+"""Size of one read during the handshake. Parsing it takes at most 30 ms, even if it holds only
+small messages, so other cameras do not wait long."""
 _CAUSES = {
     FailureReason.UNAUTHORIZED: GapCause.UNAUTHORIZED,
     FailureReason.NOT_FOUND: GapCause.NOT_FOUND,
@@ -67,7 +67,10 @@ _RULE_SOURCE = ContextVar[RuleSource | None]("network rule", default=None)
 
 @contextlib.contextmanager
 def limit_connections(source: RuleSource | None) -> Iterator[None]:
-    """Apply a rule to each `TcpDialler` that is used inside, also by tasks that are made inside."""
+    """Restrict the addresses that `TcpDialler` may connect to inside this block.
+
+    `source` gives the network rule. It also applies to tasks that are created inside the block.
+    """
     with _RULE_SOURCE.set(source):
         yield
 
@@ -92,10 +95,10 @@ class PipelineHandle(Protocol):
 
     @property
     def kind(self) -> str:
-        """Kind of the error that ended it: `not-found`, `not-authorized` or another one."""
+        """The kind of error that ended the process, such as `not-found` or `not-authorized`."""
 
     async def last_words(self) -> str:
-        """Wait for the reason why it ended; empty if there is none."""
+        """Wait for the error message with which the process ended; empty if there is none."""
 
     def stop(self) -> None:
         """End the process, whatever its state."""
@@ -106,7 +109,8 @@ class TcpDialler:
 
     Args:
         names: resolves host names.
-        rule_source: gives the rule for each connection. Default: that of `limit_connections`.
+        rule_source: gives the network rule that says which addresses are allowed. Default: that of
+            `limit_connections`.
     """
 
     def __init__(
@@ -117,11 +121,11 @@ class TcpDialler:
 
     @classmethod
     def with_present_rule(cls) -> TcpDialler:
-        """A dialler for one camera, which keeps the rule of `limit_connections` afterwards."""
+        """Create a dialler that keeps the rule of `limit_connections` after its block ends."""
         return cls(rule_source=_RULE_SOURCE.get())
 
     async def rule(self) -> NetworkRule | None:
-        """The rule that applies now; None if all addresses are open."""
+        """The network rule that says which addresses are allowed now; None if all are."""
         source = self._rule_source or _RULE_SOURCE.get()
         return await source() if source else None
 
@@ -167,7 +171,10 @@ async def _connected(family: int, target: tuple[str | int | bytes, ...]) -> sock
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CameraConnection:
-    """A camera that plays. The receiver owns the socket; the handshake keeps the session alive."""
+    """An open connection to a camera that has accepted PLAY and sends packets.
+
+    Whoever gets this object must close it. Its `handshake` provides the keep-alive requests.
+    """
 
     connection: Link
     handshake: Handshake
@@ -186,9 +193,10 @@ class CameraConnection:
     fingerprint: str = ""
     """SHA-256 of the camera's certificate; empty without TLS."""
     udp: UdpLink | None = None
-    """The layer of `connection` that receives datagrams."""
+    """The layer of `connection` that receives datagrams; None unless the transport is UDP."""
     report_end: Callable[[bool], None] | None = None
-    """To call when the session breaks, with whether it had packets."""
+    """Call this when the session breaks, with whether any packet had arrived. It guides the choice
+    of the next transport."""
 
     async def receive(self) -> bytes:
         """Wait for interleaved data after `rest`; empty at the end. Raises `OSError`."""
@@ -231,7 +239,7 @@ async def connect(
         dialler: opens TCP connections.
         within_s: time for the handshake with each transport.
         request: changes to the handshake; with any, UDP is not used.
-        transport: the camera's setting, or its memory of earlier sessions.
+        transport: the camera's setting, or a `TransportChoice` that remembers which one worked.
         pins: certificates seen before. Without them, unknown certificates are refused.
 
     Raises:
@@ -368,7 +376,10 @@ class _Attempt:
         return kind(_CAUSES.get(event.reason, GapCause.PROTOCOL), event.text, status=event.status)
 
     async def _begin_session(self, link: Link, playing: Playing) -> CameraConnection:
-        """Add the layers for the packets, and wait for those that are needed at once."""
+        """Wrap the link in UDP and SRTP layers as needed, and wait for the first packets if needed.
+
+        The first packets show that UDP gets through, and which format each track has.
+        """
         handshake, rest, udp = self._handshake, self._handshake.rest(), None
         if self._ports is not None:
             link = udp = UdpLink(link, self._ports, rest, _CLOCK.monotonic_us)

@@ -44,9 +44,11 @@ log = logging.getLogger(__name__)
 HOST_DOWN_RETRY_S = 1.0
 LIVE_VIEW_HINT_US = 10_000_000
 FIRST_LOOK_S, LONGEST_LOOK_S = 2.0, 60.0
-"""A source without video is asked again at growing intervals: its encoder may only be late."""
+"""First and longest interval between checks whether a source without video offers it now. Its
+encoder may only have started late."""
 _PATIENCE_FACTOR = 10
-"""Each blind try loses a moment of sound, so the next one comes this many times later."""
+"""If a source refuses a second session, checking for video means ending the first one, which loses
+a moment of audio. So the wait before each such reconnect grows by this factor."""
 _VIDEO_LOST = "the camera offers no video, which it had before; restart it if this lasts"
 _SOUND_ONLY = "it offers no video, so only its sound is recorded; if it is a camera, restart it"
 
@@ -66,7 +68,7 @@ class _Camera:
     reason: str = ""
     failures: int = 0
     logged: str = ""
-    """The last failure in the log; a camera that keeps hanging up does not repeat it."""
+    """The last failure that was logged, so that the same failure is not logged again and again."""
     stream: AnySession | None = None
     running: PipelineHandle | None = None
     pipeline: str = ""
@@ -79,9 +81,10 @@ class _Camera:
     last_packet_us: int = 0
     had_video: bool = False
     blind_tries: int = 0
-    """Sessions that were ended only because the source refused a second one beside them."""
+    """How often a session without video was ended to check for video, because the source refuses a
+    second session."""
     lookout: asyncio.Task[None] | None = None
-    """Asks for video while a session has none."""
+    """While the session has no video: the task that checks whether the source offers it now."""
 
     def stop_lookout(self) -> None:
         lookout, self.lookout = self.lookout, None
@@ -95,7 +98,10 @@ class _Camera:
 
     @property
     def lack(self) -> str:
-        """Why it is not recorded. Until a new session has video, the last failure still counts."""
+        """Why the camera is not recorded.
+
+        Until a new session has video, this is the last failure.
+        """
         stream = self.stream
         return (stream.lack or stream.notice or self.reason) if stream else self.reason
 
@@ -149,7 +155,7 @@ class ConnectionManager:
         self._last_session = 0
         self._lost_in_ended_sessions = 0
         self.crashes = 0
-        """Attempts that ended with an internal error; each is logged."""
+        """Number of connection attempts that ended with an internal error; each is logged."""
 
     async def run(self) -> None:
         """Record until cancelled; then end all sessions and store the remaining gaps."""
@@ -185,7 +191,7 @@ class ConnectionManager:
 
     @property
     def lag_us(self) -> int:
-        """Delay of the last round of reads."""
+        """How late the last round of socket reads began; it grows under overload."""
         return self._poll_wheel.lag_us
 
     @property
@@ -195,12 +201,12 @@ class ConnectionManager:
 
     @property
     def recording(self) -> int:
-        """Number of cameras that play."""
+        """Number of cameras whose footage is arriving."""
         return sum(camera.is_recorded for camera in self._streams.values())
 
     @property
     def lost_packets(self) -> int:
-        """Packets that UDP has lost, of all cameras."""
+        """Number of packets lost over UDP, summed over all cameras."""
         return self._lost_in_ended_sessions + sum(stream.lost_packets for stream in self._streams)
 
     def reasons(self) -> dict[CameraKey, str | None]:
@@ -370,7 +376,11 @@ class ConnectionManager:
             raise NoVideo(_VIDEO_LOST, GapCause.PROTOCOL)
 
     async def _look_for_video(self, camera: _Camera, stream: AnySession) -> None:
-        """End a session without video once a second one has it, or is refused beside the first."""
+        """Reconnect a session without video once the source offers video.
+
+        A second connection checks that at growing intervals. If the source refuses a second
+        connection, the session is ended from time to time to find out.
+        """
         wait_s, waited_s, is_worth_a_try = FIRST_LOOK_S, 0.0, False
         while not is_worth_a_try:
             await asyncio.sleep(wait_s)
@@ -406,7 +416,7 @@ class ConnectionManager:
         self._write_gap(camera, self._clock.wall_us())
 
     def _write_gap(self, camera: _Camera, until_us: int) -> None:
-        """Store the gap since the last stored one."""
+        """Store the time without footage as a gap, from the last stored one up to `until_us`."""
         start, cause = camera.missing_since_us, camera.cause or GapCause.UNKNOWN
         if start and until_us > start:
             gap = Gap(start_us=start, end_us=until_us, cause=cause, detail=camera.reason)
@@ -496,7 +506,7 @@ class ConnectionManager:
 
 
 def _is_clip(camera: _Camera) -> bool:
-    """Each file of a folder is a session, and one without video is no fault."""
+    """Whether the camera plays video files. Each file is a session, and may lack video."""
     return camera.spec.url.startswith("file:")
 
 

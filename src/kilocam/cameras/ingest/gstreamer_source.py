@@ -41,18 +41,19 @@ from kilocam.core.types.camera_options import Transport
 from kilocam.media.rtsp.access_unit_reader import is_known_codec
 
 _TIMEOUT_FACTOR = 2
-"""A multiple of the handshake timeout: some cameras first wait for their next key frame."""
+"""A pipeline gets this multiple of the handshake timeout, because some cameras first wait for their
+next key frame."""
 _CAUSES = {"not-found": GapCause.NOT_FOUND, "not-authorized": GapCause.UNAUTHORIZED}
 _QUEUE = GStreamerElement(
     factory="queue",
     properties={"max-size-buffers": "0", "max-size-time": "0", "max-size-bytes": "8000000"},
 )
-"""Takes packets when they arrive.
+"""The pipeline element that lets a UDP source read each packet as it arrives.
 
 Packets that wait in the kernel get late timestamps, and are lost in the end.
 """
 _LISTENS = re.compile(r"(?i)(?:^|&)(?:mode=(?!caller(?:&|$))|local)")
-"""Options with which SRT opens a port of this machine."""
+"""Matches the options of an SRT address that make it listen on a port of this machine."""
 _DECODE = GStreamerElement(factory="decodebin")
 _URI_SOURCE = (GStreamerElement(factory="uridecodebin", properties={"uri": URL_PLACEHOLDER}),)
 _HTTP = (
@@ -216,7 +217,10 @@ async def connect_camera(
 
 
 def _converting_pipeline(address: str, connected: CameraConnection) -> GStreamerPipeline | None:
-    """For MPEG-TS in RTP (quirk 24), and for unknown codecs of `rtsps://`; else None."""
+    """The pipeline that converts an RTSP stream which Kilocam cannot read itself; else None.
+
+    That is MPEG-TS in RTP (quirk 24), or an unknown codec behind `rtsps://`.
+    """
     is_encrypted = url_scheme(address) == "rtsps"
     is_packed = any(track.codec == "mp2t" for track in connected.tracks)
     is_unknown = not all(is_known_codec(track.codec) for track in connected.tracks)
@@ -257,7 +261,11 @@ async def _connect_pipeline(
 async def _limited(
     pipeline: GStreamerPipeline, dialler: TcpDialler, rule: NetworkRule
 ) -> GStreamerPipeline:
-    """Its process judges TCP connections. For datagrams it gets an address that is judged here."""
+    """Restrict a pipeline to the addresses that a tenant's network rule allows.
+
+    The pipeline's process checks its TCP connections itself. For SRT and UDP, the host is resolved
+    and checked here, and the pipeline gets the numeric address.
+    """
     url, address = urlsplit(pipeline.address), pipeline.address
     try:
         host = str((await dialler.open_addresses(url.hostname or ""))[0][1][0])

@@ -1,7 +1,8 @@
 """Reads the answer of a camera's web server, which may bend HTTP.
 
 Dahua and Lorex announce a wrong length, and put a blank before the colon of a header. So faulty
-header lines are repaired or dropped, and the content has the last word on where it ends.
+header lines are repaired or dropped, and the content's own format decides where it ends, not the
+announced length.
 """
 
 import asyncio
@@ -18,14 +19,15 @@ from kilocam.cameras.ingest.transport.links import Link, receive
 _READ_BYTES = 1 << 16
 _MAX_HEAD_BYTES = 1 << 16
 _MAX_EVENTS = 20_000
-"""Parts of an answer; it limits the work for chunks of single bytes."""
+"""Maximum number of parts of a chunked answer. It limits the work if each chunk has one byte."""
 _PAUSE_S = 0.1
-"""After this time without data, whole content has ended, whatever length was announced."""
+"""Content that is complete by its format ends after this pause, even if more was announced."""
 _SURPLUS_S = 0.5
-"""Time for data beyond the announced length, while the content is not whole."""
+"""How long to wait for data beyond the announced length, if the content is still incomplete."""
 _POLL_S = 0.02
 _END_OF_HEAD = re.compile(rb"[^\r\n]\r*\n\r?\n")
-"""Empty lines before the status line, left over from the previous answer, do not end it."""
+"""Matches the empty line that ends an answer's head. Empty lines before the status line, left over
+from the previous answer, do not match."""
 _STATUS = re.compile(rb"HTTP/(1\.[01]) +([1-9][0-9][0-9])\b", re.IGNORECASE)
 _FIELD = re.compile(rb"([\w-]+)[ \t]*:([^\0-\x08\x0a-\x1f\x7f]*)")
 
@@ -43,7 +45,7 @@ class HttpHead:
         return [value for each, value in self.fields if each == name]
 
     def has(self, name: bytes, word: bytes) -> bool:
-        """Whether a field has a word, in any case."""
+        """Whether a header field of this name contains `word`, ignoring case."""
         return any(word in value.lower() for value in self.values(name))
 
     @property
@@ -151,7 +153,10 @@ class HttpAnswerReader:
         raise HttpAnswerTooLarge("the answer has too many parts")
 
     async def _receive_within(self, wait_s: float) -> bool | None:
-        """None if nothing came in time. It polls, because a cancelled read could lose data."""
+        """Receive more data: True if some came, False at the connection's end, None after `wait_s`.
+
+        It polls, because a cancelled read could lose data.
+        """
         buffer = memoryview(bytearray(_READ_BYTES))
         for pause_s in (0, 0.002, 0.008, *[_POLL_S] * round(wait_s / _POLL_S)):
             await asyncio.sleep(pause_s)
@@ -164,13 +169,13 @@ class HttpAnswerReader:
         return None
 
     async def _receive_rest(self) -> bool:
-        """Some cameras end an answer with a reset."""
+        """Like `_receive`, but a reset counts as the end, as some cameras end answers so."""
         with suppress(ConnectionResetError):
             return await self._receive()
         return False
 
     async def _receive(self) -> bool:
-        """False at the end of the connection."""
+        """Wait for more data and add it to the buffer; False at the end of the connection."""
         await asyncio.sleep(0)  # a read returns at once while there is data
         return self._take(await receive(self._link, _READ_BYTES))
 

@@ -4,18 +4,19 @@ from kilocam.core import Track
 from kilocam.recording.types.sub_streams import ANALYSED_CODECS
 
 CHECKS = 12
-"""Comparisons in a period, one every 5 s: a minute, which is the longest GOP that can be played."""
+"""Number of comparisons, one every 5 s, over which the share of playable frames is measured. They
+span a minute, the longest GOP that is analysed."""
 _MIN_SHARE = 0.5
 _MIN_FRAMES = 10
-"""With fewer frames there is no report."""
+"""If fewer frames than this arrived in the last minute, their playable share is not reported."""
 _MAX_GOP_US = 30_500_000
 _KEY_CHECKS = 7
-"""Without a key frame in so many comparisons, key frames are more than 30 s apart."""
+"""After this number of comparisons without a key frame, key frames are over 30 s apart."""
 _REMEDY = "set the camera's key frame interval (GOP, I-frame interval) to 2 s"
 
 
 class PlayableShare:
-    """Compares the playable frames of a session.
+    """Compares a session's playable frames with those received, and words a notice if few are.
 
     A frame can be played if it follows a key frame and no packet is missing in between.
 
@@ -32,7 +33,7 @@ class PlayableShare:
         self._key_us = self._keyless_checks = 0
         self._is_gop_long = False
         self.notice = ""
-        """The report; empty without a problem."""
+        """The problem with the video and its remedy, for the operator; empty without a problem."""
         if track.media == "video" and track.codec not in ANALYSED_CODECS:
             self.notice = (
                 f"the video codec {track.codec[:20] or 'of this camera'} is recorded, but can be "
@@ -40,7 +41,7 @@ class PlayableShare:
             )
 
     def compare(self, received: int, playable: int, key_us: int) -> None:
-        """Take the total numbers of frames, and the time of the last key frame or 0."""
+        """Update `notice` from the total frame counts and the last key frame's time (or 0)."""
         if not self._has_keys:
             return
         self._history.append((received, playable))

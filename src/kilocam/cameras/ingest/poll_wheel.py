@@ -14,15 +14,18 @@ from kilocam.core import Clock
 TICK_US = 10_000
 SLOTS = 72
 COARSE = 10
-"""Intervals of 100 ms or more end at every tenth tick, so that more sockets are read together. The
-log writer writes 50 ms after a round, so its thread does not compete with the next one."""
+"""Poll intervals of 100 ms or more end on a multiple of this number of ticks, so that more sockets
+are read together. The log writer writes 50 ms after such a round, so its thread does not compete
+with the next one."""
 ROUND_US = 500_000
-"""Few targets with this interval move into one round, as waking up costs more than their reads."""
+"""The usual poll interval. If there are only few sockets, all are read in the same tick, because
+waking up costs more than their reads."""
 _ROUND_TICKS = ROUND_US // TICK_US
 FEW_TARGETS = 24
 MAX_ROUND_TARGETS = 400
 MAX_ROUND_BYTES = 8 << 20
-"""More targets count as few while their reads are small, for a round must fit the write buffer."""
+"""Up to `MAX_ROUND_TARGETS` sockets are read in the same tick if their last reads total at most
+this, because one round must fit into the write buffer."""
 READ_BUFFER_BYTES = 1 << 20
 LAG_US = 2_000_000
 
@@ -31,7 +34,7 @@ class PollTarget(Protocol):
     """A socket to read at intervals."""
 
     read_bytes: int
-    """Bytes of the last poll."""
+    """Number of bytes that the last poll has read."""
 
     def poll(self, now_us: int, buffer: memoryview) -> int:
         """Read available data; return microseconds until the next read, or 0 to stop."""
@@ -50,9 +53,9 @@ class PollWheel:
         self._buffer = memoryview(bytearray(READ_BUFFER_BYTES))
         self._tick = clock.monotonic_us() // TICK_US
         self._wake: Callable[[], None] | None = None
-        """Ends the sleep until `_tick`."""
+        """While the wheel sleeps: the function that wakes it before its next tick is due."""
         self.lag_us = 0
-        """Delay of the last round of reads."""
+        """How late the last round of reads began."""
         self.last_freeze_us = (0, 0)
         """The last time range (monotonic) of over 2 s in which this process did not run."""
 

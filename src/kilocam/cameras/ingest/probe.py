@@ -32,7 +32,7 @@ from kilocam.media.rtsp import AccessUnit, AccessUnitReader, UnitKind
 from kilocam.recording.types.sub_streams import ANALYSED_CODECS
 
 _FIRST_S = 10.0
-"""A camera may wait for its next key frame before it sends data."""
+"""Time to wait for the first packet: a camera may send nothing before its next key frame."""
 _POLL_INTERVAL_US = 20_000
 
 
@@ -54,7 +54,7 @@ class TrackReport:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ProbeReport:
-    """The result for a camera that plays."""
+    """What a short test connection found out about a camera: its tracks, quirks and transport."""
 
     url: str
     tracks: tuple[TrackReport, ...]
@@ -69,7 +69,7 @@ class ProbeReport:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CameraSample:
-    """Some seconds of a camera's stream, and their description."""
+    """Some seconds of a camera's packets, with the report that describes them."""
 
     session: CameraSession
     pieces: Sequence[Piece]
@@ -93,7 +93,7 @@ class _MemorySink:
 
 
 class _Limit:
-    """Starts the time limit when the first packet arrives."""
+    """A poll target that starts the sample's time limit when the first packet has arrived."""
 
     read_bytes = 0
 
@@ -180,7 +180,7 @@ async def _sample(connected: AnyConnection, seconds: float) -> tuple[CameraSessi
 
 
 def describe_sample(session: CameraSession, pieces: Sequence[Piece], seconds: float) -> ProbeReport:
-    """The tracks in the received pieces."""
+    """Measure codec, size, frame rate and bit rate of each track in the received pieces."""
     reader = AccessUnitReader(session.tracks)
     units: list[AccessUnit] = []
     for piece in pieces:

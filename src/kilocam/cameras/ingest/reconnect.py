@@ -15,15 +15,15 @@ from kilocam.core import Clock, GapCause
 
 HANDSHAKES_PER_HOST = 50
 HANDSHAKES_PER_SECOND = 500
-"""A restarted recorder connects 1000 cameras in 2 s."""
+"""Limit for all cameras of a recorder together; after a restart, 1000 cameras connect in 2 s."""
 BASE_S = 0.5
 CAP_S = 8.0
 LONG_BACKOFF_S = {GapCause.UNAUTHORIZED: 120.0, GapCause.NOT_FOUND: 30.0}
 PROBE_US = 30_000_000
-"""After this time the camera that tests a failed host may have been removed; another one may try.
-"""
+"""While a host is down, only one of its cameras tries to connect. If it reports no result within
+this time, it may have been removed, and another camera may try."""
 STABLE_US = 2_000_000
-"""A shorter session counts as a failed attempt."""
+"""A session that ends sooner than this counts as a failed connection attempt."""
 _FAILURES_AT_CAP = 4
 HOST_CAUSES = frozenset({GapCause.REFUSED, GapCause.TIMED_OUT})
 
@@ -69,7 +69,7 @@ class ReconnectLimiter:
 
     @asynccontextmanager
     async def permit(self, host: str) -> AsyncIterator[None]:
-        """Wait for a place among the handshakes of a host, and for the limit of each second."""
+        """Wait until a handshake may begin, within the limit per host and the limit per second."""
         state = self._hosts.setdefault(host, _Host())
         state.users += 1
         try:

@@ -3,8 +3,8 @@
 from kilocam.media.rtsp import parse_sender_reports
 
 _ELAPSED_S = 10 * 365 * 86_400
-"""A sender without a clock may report zero, or the time since its start (RFC 3550 section 6.4.1).
-Smaller values are taken as that, unless they are right: NTP starts at zero again in 2036."""
+"""An NTP time of fewer seconds than this is taken for a sender's uptime, not for a date (RFC 3550
+section 6.4.1). The exception is a time close to ours, because NTP starts at zero again in 2036."""
 _RIGHT_S = 2 * 86_400
 
 

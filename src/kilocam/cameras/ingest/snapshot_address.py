@@ -17,7 +17,7 @@ _STREAM_WORDS = re.compile(r"mjpe?g|m3u8", re.IGNORECASE)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SnapshotAddress:
-    """Where pictures are fetched, and how often."""
+    """The parsed HTTP address from which a camera's JPEG pictures are fetched, and the interval."""
 
     url: CameraUrl = field(repr=False)
     """Host, login and fingerprint. Scheme and port are the fields below."""
@@ -27,7 +27,8 @@ class SnapshotAddress:
     """The address without secrets."""
     interval_us: int
     is_certain: bool
-    """The address names a rate. Otherwise only its words suggest that it gives single pictures."""
+    """True if the address has `#fps=`. Otherwise only words in its path, such as "snapshot",
+    suggest that it gives single pictures."""
 
     @property
     def target(self) -> str:

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 MAX_FAILING_US = 10_000_000
-"""After failures for this time the session ends, and the camera counts as offline."""
+"""If every fetch fails for this time, the session ends and the camera counts as offline."""
 _MAX_LATE_US = 1_000_000
 _POLL_US, _MAX_POLL_US = 10_000, 90_000
 _SSRC = 1
@@ -203,7 +203,10 @@ class SnapshotSession:
         self._sink.append(piece)
 
     def _follow_clock(self, wall_us: int) -> PieceFlag:
-        """Mark the picture after the machine's clock was set; skipped time is a gap."""
+        """The flag for the next picture: a discontinuity if the machine's clock was set since.
+
+        If the clock was set forward, the skipped time is stored as a gap.
+        """
         by_us = self._arrival_clock.set_us - self._clock_set_us
         self._clock_set_us += by_us
         if by_us > 0 and wall_us > self.end_us > 0:

@@ -1,4 +1,8 @@
-"""The network rule of each further tenant: its allowed networks, without the cameras of others."""
+"""Decides which network addresses each tenant other than the installation's owner may reach.
+
+A tenant's network rule allows its configured networks, except the addresses of other tenants'
+cameras.
+"""
 
 import asyncio
 import math
@@ -22,12 +26,14 @@ _CACHED_HOSTS = 32_768
 _LOAD_EVERY_S = 5.0
 _RESOLVE_EVERY_S = 30.0
 _NEW_NAMES_S = 1.0
-"""How long a connection waits for the addresses of cameras whose names are new."""
+"""How long a connection waits for the DNS lookup of newly added cameras' host names."""
 type _Holders = dict[str, set[str]]
 
 
 class TenantNetworks:
-    """Knows which tenant has a camera at which address. It works only when a rule is asked for.
+    """Builds each tenant's network rule from the addresses of all tenants' cameras.
+
+    Cameras are loaded and names are resolved only when a rule is asked for.
 
     Args:
         allowed: the setting `security.tenant_networks`.
@@ -53,7 +59,8 @@ class TenantNetworks:
         self._is_stale = True
         self._holders: _Holders = {}
         self._trusted: set[str] = set()
-        """The addresses that the owner has given, and those of this machine."""
+        """The addresses of unrestricted cameras, which the installation's owner added, and those of
+        this machine."""
 
     def set_cameras(self, cameras: Iterable[CameraHosts]) -> None:
         """Replace the cameras of all tenants."""
@@ -62,7 +69,7 @@ class TenantNetworks:
         self._cameras = found
 
     def note_change(self, tenant: str) -> None:
-        """A camera of this tenant has changed, so the rules of the others load them again."""
+        """Note that a tenant's camera has changed; the next rule for another tenant reloads all."""
         self._changed_tenants.add(tenant)
 
     def dialler_for(self, stream: CameraKey) -> TcpDialler | None:
@@ -73,11 +80,14 @@ class TenantNetworks:
         return TcpDialler(self._names, partial(self.rule, stream.tenant))
 
     def limit(self, tenant: str, *, restricted: bool) -> AbstractContextManager[None]:
-        """If `restricted`, apply a tenant's rule to the connections and the tasks made inside."""
+        """If `restricted`, apply a tenant's network rule to the connections of this block."""
         return limit_connections(partial(self.rule, tenant) if restricted else None)
 
     async def check_host(self, tenant: str, host: str) -> None:
-        """Raise `AddressClosed` if a host has no open address now; an unknown name passes."""
+        """Raise `AddressClosed` if the tenant may reach no address of a host.
+
+        Unknown names pass.
+        """
         rule, addresses = await self.rule(tenant), await self._addresses(host)
         if addresses and not any(map(rule.allows, addresses)):
             rule.check(addresses[0])
@@ -92,12 +102,16 @@ class TenantNetworks:
         return address
 
     async def rule(self, tenant: str) -> NetworkRule:
-        """The present rule for the cameras of a further tenant."""
+        """The network rule that says which addresses a tenant's cameras may have now."""
         await self._update(tenant)
         return NetworkRule(tenant, self._networks(tenant), self._holders)
 
     async def service_rule(self, tenant: str) -> NetworkRule:
-        """The rule for its notifications. No tenant can close a public service by adding it."""
+        """The network rule for a tenant's notifications.
+
+        Unlike in `rule`, a public address stays open if another tenant adds it as a camera.
+        Otherwise that tenant could block a public service for everybody.
+        """
         await self._update(tenant)
         holders = {
             address: tenants
@@ -122,7 +136,7 @@ class TenantNetworks:
                 self._find_holders()
 
     async def _look_up_names(self, *, is_due: bool) -> None:
-        """Known names are looked up again in the background."""
+        """Resolve the cameras' host names in the background; wait briefly only if some are new."""
         hosts = {host for each in self._cameras.values() for host in each.hosts}
         names = {host for host in hosts if not _numeric(host)}
         is_new = not names <= self._resolved.keys()
@@ -146,7 +160,11 @@ class TenantNetworks:
         return ()
 
     def _find_holders(self) -> None:
-        """A tenant can point its own name anywhere, so that takes no address from its holder."""
+        """Work out which tenants hold each camera address.
+
+        A tenant can point its own DNS name anywhere. So a name gives it an address only if no other
+        tenant holds that address already.
+        """
         trusted: _Holders = defaultdict(set)
         firm: _Holders = defaultdict(set)
         named: _Holders = defaultdict(set)
@@ -178,7 +196,7 @@ def own_addresses() -> set[str]:
 
 @lru_cache(_CACHED_HOSTS)
 def _numeric(host: str) -> tuple[str, ...]:
-    """The address that the system reads in a host such as `127.1`; none for a name."""
+    """The IP address of a numeric host, also of a short one such as `127.1`; empty for a name."""
     try:
         return _as_text(system_lookup(host, numeric=True))
     except socket.gaierror:

@@ -1,7 +1,7 @@
 """Tells whether a session delivers video, and ends one that has not for too long.
 
-Pictures before the first key frame cannot be decoded. They are stored, with their sound, but
-after the usual wait a gap is stored over them.
+Pictures before the first key frame cannot be decoded. They are stored, with their sound, but if no
+key frame comes within 15 s, their time is also stored as a gap.
 """
 
 from kilocam.cameras.ingest.errors import NoVideo
@@ -12,12 +12,15 @@ from kilocam.core.types.footage import NO_KEY_FRAMES
 REPORT_US = 5_000_000
 """The time between two rounds of a session's periodic tasks."""
 MEDIA_SILENCE_US = 30_000_000
-"""Enough for cameras with one frame in ten seconds; a crashed encoder sends none at all."""
+"""A session without a video packet for this time is ended. The time allows cameras with one frame
+in ten seconds; a crashed encoder sends none at all."""
 _STOPPED_US = 10_000_000
 KEYLESS_US = 70_000_000
-"""More than the longest GOP that can be played. A new session usually begins with a key frame."""
+"""A session whose frames cannot be decoded for this time is ended, as a new session usually begins
+with a key frame. The time exceeds the longest GOP that is analysed."""
 _USUAL_WAIT_US = 15_000_000
-"""For the first key frame. The first round comes early, so this is at least 10 s."""
+"""Time to wait for a session's first key frame before a gap is stored. The first check comes early,
+so the real wait is at least 10 s."""
 KEYLESS = (
     f"{NO_KEY_FRAMES}, so nothing can be played or analysed; restart the camera, and set its key "
     "frame interval to 2 s"
@@ -25,7 +28,10 @@ KEYLESS = (
 
 
 class VideoCheck:
-    """Counts rounds instead of time, so that a freeze of this process is not silence.
+    """Checks every 5 s that a session delivers video that can be decoded.
+
+    It counts these rounds instead of reading a clock, so that a freeze of this process is not taken
+    for a silent camera.
 
     Args:
         stamper: counts the frames of the session.
@@ -59,7 +65,7 @@ class VideoCheck:
 
     @property
     def lack(self) -> str:
-        """What is missing, if that has lasted too long for the camera's frame rate; else empty."""
+        """A message if the video or its first key frame is overdue; empty if all is well."""
         if self._gap_end_us and not self.has_begun:
             return KEYLESS
         if self._silent > 1 and not self._stamper.has_media_arrived:
@@ -69,7 +75,7 @@ class VideoCheck:
         return ""
 
     def count_round(self) -> None:
-        """Raises `NoVideo` if only sound and RTCP continue, or only pictures without a key."""
+        """Run one check. Raises `NoVideo` if video or key frames have been missing for too long."""
         stamper = self._stamper
         self._silent = 0 if stamper.has_media_arrived else self._silent + 1
         if stamper.playable_frames != self._playable:
@@ -88,7 +94,7 @@ class VideoCheck:
             raise NoVideo(KEYLESS, GapCause.PROTOCOL)
 
     def finish(self) -> None:
-        """Store the rest of the gap when the session ends; one without a key frame is all gap."""
+        """At the session's end, store the rest of the time before its first key frame as a gap."""
         if self._gap_end_us or (self._has_keys and self._stamper.frames and not self.has_begun):
             self._extend_gap()
 

@@ -7,7 +7,7 @@ from contextlib import suppress
 from kilocam.core import HOUR_US, CameraKey, CameraSession, KilocamError, Track
 
 type ReadSessions = Callable[[CameraKey, int, int], Sequence[CameraSession]]
-"""The stored sessions of a camera in a range of time; it may block."""
+"""A function that reads a camera's stored sessions in a time range; it may block."""
 
 _LOOK_BACK_US = HOUR_US, 7 * 24 * HOUR_US
 _READ_S = 3.0

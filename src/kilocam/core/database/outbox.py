@@ -34,7 +34,7 @@ _log = logging.getLogger(__name__)
 _TENANTS = 16
 _BATCH = 256
 _PUBLISH_S = 20.0
-"""Time limit of a batch; below the server's idle_in_transaction_session_timeout."""
+"""Time limit for publishing a batch; it is below Postgres's idle_in_transaction_session_timeout."""
 _POLL_S = 1.0
 LOCAL_POLL_S = 10.0  # for a server on this machine, whose notifications are not lost unnoticed
 
@@ -56,7 +56,8 @@ class OutboxMessage:
 
 Publish = Callable[[OutboxMessage], Awaitable[None]]
 PublishTogether = Callable[[Sequence[OutboxMessage]], Awaitable[int]]
-"""Publishes the first messages of a tenant at once and returns their number; others go singly."""
+"""Publishes a tenant's first messages in one call and returns their number. The rest go through
+`Publish` one by one."""
 
 
 @dataclass(slots=True)
@@ -68,12 +69,15 @@ class ChangeSignal:
 
 
 class Outbox:
-    """The outbox of one shard; with `signal`, its server is on this machine."""
+    """Publishes the messages in one shard's outbox table.
+
+    Pass `signal` only if the database server is on this machine; the outbox then polls less often.
+    """
 
     def __init__(self, pool: Pool, url: str, signal: ChangeSignal | None = None) -> None:
         self._pool, self._url, self._signal = pool, url, signal
         self.failures = 0
-        """Rounds that failed since the start."""
+        """Number of publishing rounds that failed since the start."""
         self._was_full = False
         """The last batch reached a limit, so more messages may wait."""
 
@@ -150,7 +154,11 @@ class Outbox:
             connection.terminate()
 
     async def _take(self, transaction: Transaction) -> list[OutboxMessage]:
-        """Lock tenants and read their messages; the later statement sees what others deleted."""
+        """Lock some tenants with waiting messages, and read their oldest messages.
+
+        Reading is a later statement than locking, so it misses what the last lock holder has
+        deleted.
+        """
         waiting = [row["tenant"] for row in await transaction.fetch(_SQL["outbox_tenants"])]
         tenants: list[str] = []
         while waiting and len(tenants) < _TENANTS:

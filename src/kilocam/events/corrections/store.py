@@ -34,11 +34,13 @@ _SQL = load_queries("kilocam.events.corrections")
 _EVENT_SQL = load_event_queries()
 
 MAX_PATTERNS = 100
-"""Of one camera; they travel with each of its analyses."""
+"""Maximum number of corrected places that one camera remembers; they are passed to each of its
+analyses."""
 _SAME_PLACE, _MIN_SHARE_IN_PLACE = 0.5, 0.7
 _MAX_STEP_US = 30 * SECOND_US
 _MAX_RECOUNTED_US = HOUR_US
-"""Rules of several objects are evaluated again for so much of an event; writers wait meanwhile."""
+"""After a correction, crowd and left-object rules are evaluated again for at most this last part of
+the event, because writers wait meanwhile."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -56,14 +58,14 @@ class Correction:
     best_us: int
     box: Box
     has_pattern: bool
-    """Analysis applies it to whatever looks the same at this place."""
+    """Whether analysis also applies the correction to whatever looks the same at this place."""
     actor: str
     at_us: int
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PlaceSample:
-    """The place of an object in one picture, for analysis and for people."""
+    """What a corrected object's place looked like: a pattern for analysis, and a JPEG for users."""
 
     at_us: int
     pattern: PlacePattern
@@ -98,7 +100,7 @@ class CorrectionStore:
             return await _find(transaction, key, event_id)
 
     async def preview(self, key: CameraKey, filters: ObjectFilters) -> Sequence[Row]:
-        """The newest events of the classes with a limit, and whether `filters` leave each out."""
+        """Preview size and score filters: the newest affected events, and which they would drop."""
         limits = {label: each for label in SEEN_LABELS if any(each := filters.limits_of(label))}
         return await fetch_event_rows(
             self._database, _SQL["left_out"], key.tenant, key.camera, limits
@@ -158,7 +160,7 @@ class CorrectionStore:
         return correction
 
     async def undo(self, key: CameraKey, event_id: str) -> None:
-        """Make an event what analysis found; raises `EventsNotFound` if it has no correction."""
+        """Undo an event's correction; raises `EventsNotFound` if it has none."""
         async with locked_transaction(self._database, key) as transaction:
             correction = await _find(transaction, key, event_id)
             if correction is None:
@@ -249,7 +251,7 @@ async def _add(
 async def _restore(
     transaction: Transaction, key: CameraKey, correction: Correction
 ) -> dict[str, str]:
-    """Make an event's contributions what they were; returns the enrichments that were set aside."""
+    """Restore an event's original contributions; return the enrichments that were set aside."""
     event, since_us = (key.tenant, correction.event_id), earliest_row_us([correction.event_id])
     empty = dict.fromkeys(ATTRIBUTES, "")
     kept = await transaction.fetchval(_SQL["restore_contributions"], *event, empty, since_us)

@@ -6,35 +6,35 @@ from typing import NamedTuple
 from kilocam.core.types.geometry import Box
 
 Way = tuple[float, float, float, float]
-"""From a point to another."""
+"""A movement in the picture from one point to another: x and y of its start, then of its end."""
 
 
 class Verdict(StrEnum):
-    """What became of a box. The values are stored, and shown to users."""
+    """What analysis did with a detected box. The values are stored, and shown to users."""
 
     EVENT = "event"
-    """It belongs to an event."""
+    """The box belongs to an event."""
     PARKED = "parked"
-    """It belongs to the event of a vehicle or other thing that stands still."""
+    """The box belongs to the event of a vehicle or other thing that stands still."""
     DOUBTFUL = "doubtful"
-    """The evidence of its track is not yet enough for an event."""
+    """The object has not been detected often or surely enough yet to open an event."""
     LOW_SCORE = "low_score"
-    """Its score could only continue a track."""
+    """The box's score is too low to start a track; it could only have continued one."""
     SCENERY = "scenery"
-    """Its place looks as it always does."""
+    """The picture looks as it always does at this place, so the box counts as background."""
     DUPLICATE = "duplicate"
     """Another box shows the same object."""
     CLASS_OFF = "class_off"
-    """Its class is switched off for the camera."""
+    """The box's class is switched off for the camera."""
     FILTERED = "filtered"
-    """Its object has not had the camera's least score and size for its class."""
+    """The object has not reached the minimum score and size that the camera sets for its class."""
     IGNORED_AREA = "ignored_area"
     DISMISSED = "dismissed"
-    """A user has dismissed what looks like this at this place."""
+    """A user has dismissed a detection that looked like this at this place."""
 
 
 class JudgedBox(NamedTuple):
-    """One box of a picture, and what became of it."""
+    """One detected box of a picture, and the verdict of analysis on it."""
 
     label: str
     score: float
@@ -52,4 +52,5 @@ class AnalysedPicture(NamedTuple):
     has_detector_run: bool = False
     boxes: tuple[JudgedBox, ...] = ()
     missed: tuple[Way, ...] = ()
-    """How the parts of a window's first picture travel that no object explains."""
+    """Movements in a window's first picture that no detected object explains. They show where a
+    line misses crossings."""

@@ -27,7 +27,7 @@ class ResultRejected(KilocamError):
 
 
 class ResultAway(ResultRejected):
-    """The tenant's database has been away for long; the window counts as `SkipReason.AWAY`."""
+    """The tenant's database has been down for minutes, so the window is skipped as `AWAY`."""
 
 
 class SkipReason(StrEnum):
@@ -36,9 +36,9 @@ class SkipReason(StrEnum):
     QUIET = "quiet"
     """The camera was analysed recently, and its packets or the next picture show no activity."""
     CAMERA = "camera"
-    """The camera's own detector answers for it (`camera_events`)."""
+    """The camera's own detector is used in place of analysis (the setting `camera_events`)."""
     OVERLOAD = "overload"
-    """The backlog is longer than its share of the time allows."""
+    """Analysis has more windows waiting than its CPU time allows, and dropped this one."""
     TOO_OLD = "too_old"
     CODEC = "codec"
     """Its codec is not supported."""
@@ -74,9 +74,10 @@ class Contribution(EventAttributes):
     label: str
     """The object's most likely label so far."""
     still: bool
-    """The object has not moved for a while. A vehicle or other thing is still until it moves."""
+    """The object has not moved for a while. A vehicle or other thing counts as still until it first
+    moves."""
     boxes: Sequence[TimedBox]
-    """In order of time; at least one."""
+    """The object's positions in this window, in order of time; at least one."""
     text: str = ""
     """OCR text or transcript; empty for an object."""
     appearance: bytes = b""
@@ -127,7 +128,8 @@ class OfferedWindow:
     version: str
     """Version of the pipeline. Camera, window start and version identify a result."""
     partition: int
-    """The leased partition or subpartition."""
+    """The partition or subpartition of the queue, leased by the analyst, that offered the
+    window."""
     position: StreamPosition
     """The window's position in the queue."""
 
@@ -145,11 +147,11 @@ class WindowResult(OfferedWindow):
     """The area that differs from the background; None if nothing does."""
     stages: Mapping[str, StageCount] = field(default_factory=dict)
     pictures: Sequence[AnalysedPicture] = ()
-    """In order of time; empty if a residual replaced the key frame."""
+    """The analysed pictures in order of time; empty if analysis decoded no whole picture."""
 
 
 UnwrittenResults = tuple[Sequence[WindowResult], Sequence[WindowResult]]
-"""Windows that must be written one by one, and those that must be passed in again later."""
+"""The windows that a batch did not store: those to write one by one, and those to retry later."""
 
 
 @light_value
@@ -161,7 +163,7 @@ class SkippedWindow(OfferedWindow):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ResumePoint:
-    """Where to continue in a partition."""
+    """Where an analyst continues in a partition of the queue, after a restart or a handover."""
 
     position: StreamPosition | None = None
     """All windows up to here are analysed or skipped. None: nothing is stored yet."""
@@ -185,7 +187,7 @@ class BackfillRange:
     windows: Sequence[Window]
     """The windows to analyse, in order of time."""
     is_unfinished: bool = False
-    """Further windows may come, so the range is analysed once more when it is over."""
+    """More windows of this range may still arrive, so it is analysed once more after its end."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -194,9 +196,9 @@ class BackfillResult:
 
     objects: Sequence[tuple[Window, Contribution]]
     looked: int
-    """Number of windows."""
+    """Number of windows that were analysed."""
     unreadable: int
-    """Windows without a picture that can be decoded."""
+    """Number of windows without a picture that can be decoded."""
     cost_us: int
 
 
@@ -207,14 +209,14 @@ class AudioProgress:
     start_us: int
     until_us: int
     ends_us: int | None
-    """End of the range; None: the live range."""
+    """End of the range; None for the live range, which grows while the camera records."""
 
 
 class CaptionReservation(Enum):
     """Whether an event may get a caption."""
 
     GIVEN = auto()
-    """The caption is counted. Ask the model, or call `release_caption`."""
+    """One caption is charged to the day's budget. Ask the model now, or call `release_caption`."""
     NEEDLESS = auto()
     """The event was deleted or has a caption."""
     SPENT = auto()
@@ -222,12 +224,12 @@ class CaptionReservation(Enum):
 
 
 Vector = Sequence[float]
-"""Normalised to length 1. The similarity of two vectors is the cosine of the angle between them."""
+"""An embedding, normalised to length 1. The similarity of two is the cosine of their angle."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EmbeddingOutcome:
-    """A vector, its model and the CPU time."""
+    """An embedding, with the model that made it and the CPU time that it cost."""
 
     vector: Vector
     model: str

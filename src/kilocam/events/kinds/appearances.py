@@ -3,11 +3,12 @@
 import math
 
 STRIPS = 6
-"""An appearance is the mean colour of so many strips, from top to bottom."""
+"""Number of horizontal strips of an object's box. Its appearance is the mean colour of each."""
 SAME_APPEARANCE = 0.5
-"""The distance of appearances that speaks neither for nor against a match."""
+"""The `appearance_distance` up to which two boxes more likely show one object than two."""
 _LEVELS = tuple(math.log(level + 40) for level in range(256))
-"""The offset keeps noise in black from counting as a large ratio."""
+"""The logarithm of each 8-bit colour value. The offset keeps noise in dark areas from counting as a
+large ratio."""
 
 
 def appearance_distance(one: bytes, other: bytes) -> float:

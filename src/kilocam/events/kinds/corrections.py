@@ -16,7 +16,7 @@ class EventCorrection:
     """The right class; None if the event is dismissed."""
     made_us: int
     pattern: PlacePattern | None = None
-    """Only of an object that stayed at its place."""
+    """What the object's place looked like; only set if the object stayed at one place."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -25,5 +25,5 @@ class IgnoredArea:
 
     polygon: tuple[Point, ...]
     labels: frozenset[str] = frozenset()
-    """Empty: all."""
+    """The classes that are ignored in the area; empty means all."""
     schedule: Schedule = Schedule()  # noqa: RUF009 - it is frozen

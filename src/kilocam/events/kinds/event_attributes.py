@@ -11,7 +11,7 @@ from typing import Any, Final
 from kilocam.core.types.geometry import Box
 
 STATE: Final = "state"
-"""The class of an event that lasts while a taught box is in one state."""
+"""The class of an event that lasts while a state box, such as a gate, is in one state."""
 DELIVERED: Final = "delivered"
 TAKEN: Final = "taken"
 FACE_KNOWN: Final = "known"
@@ -22,7 +22,9 @@ FACE_NOT_SEEN: Final = "not_seen"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EventAttributes:
-    """Each is a text or a tuple of words, and is empty if unknown.
+    """The attributes that events and contributions share, such as colours, plate and face.
+
+    Each is a text or a tuple of words, and is empty if unknown.
 
     An event has the newest value of its contributions that is not empty.
     """
@@ -36,7 +38,7 @@ class EventAttributes:
     sound: str = ""
     """The name of a sound."""
     state_box: str = ""
-    """The user's name of a taught box, such as "gate"."""
+    """For a state event: the name that the user gave the state box, such as "gate"."""
     state: str = ""
     """The user's name of the box's state. For a parcel: `DELIVERED` or `TAKEN`."""
     person_event: str = ""
@@ -44,21 +46,22 @@ class EventAttributes:
     face: str = ""
     """`FACE_KNOWN`, `FACE_STRANGER` or `FACE_NOT_SEEN`; empty if no model has looked."""
     person_id: str = ""
-    """The enrolled person with this face. No event stores a name."""
+    """The id of the enrolled person with this face. Events store no names."""
     read_boxes: tuple[str, ...] = ()
     """Where plate, face and tags were read, as `format_boxes` writes it. Only masks need them."""
     found_by: str = ""
-    """The model that found it; that of object detection has its version."""
+    """The name of the model that found the event; for a detector, with its version."""
 
 
 ATTRIBUTES: Mapping[str, type] = {each.name: type(each.default) for each in fields(EventAttributes)}
-"""`str` or `tuple`, by name."""
+"""The type of each attribute, `str` or `tuple`, by its name."""
 SHOWN_ATTRIBUTES = {name: kind for name, kind in ATTRIBUTES.items() if name != "read_boxes"}
-"""Those that the API and outputs have."""
+"""The attributes that the API and the outputs show."""
 UNSEARCHED_ATTRIBUTES = frozenset(
     {"plate", "person_event", "face", "person_id", "read_boxes", "found_by"}
 )
-"""No search words: ids, and what a match would tell to callers who may not see it."""
+"""Attributes that full-text search ignores: ids, and values that a match would reveal to callers
+who may not see them."""
 TAG_PATTERN = r"^\w[\w-]{0,39}$"
 MAX_EVENT_TAGS = 32
 BOX_PATTERN = r"^(-?[0-9]{1,4},){3}-?[0-9]{1,4}$"
@@ -70,12 +73,12 @@ def attributes_of(source: object) -> dict[str, Any]:
 
 
 def format_boxes(boxes: Iterable[Box]) -> str:
-    """A word for each box: x, y, width and height in thousandths, with commas between."""
+    """Write boxes as text: one word `x,y,width,height` for each, in thousandths of the picture."""
     return " ".join(dict.fromkeys(",".join(str(round(v * 1000)) for v in box) for box in boxes))
 
 
 def parse_boxes(words: Iterable[str]) -> Iterator[Box]:
-    """The boxes for the words of `format_boxes`."""
+    """Read the boxes that `format_boxes` has written."""
     for word in words:
         x, y, width, height = (int(each) / 1000 for each in word.split(","))
         yield x, y, width, height

@@ -33,4 +33,4 @@ class FaceSample:
     jpeg: bytes = field(repr=False)
     """The upright face alone, 150 x 150 pixels."""
     model: str
-    """Reference of the model."""
+    """Reference of the model that made the vector."""

@@ -14,13 +14,13 @@ LANGUAGE_MODEL = "smollm2-1.7b"
 LARGE_YOLOX_MODEL = "yolox-s"
 """Optional; a detector that the settings can name."""
 INTERRUPTED = "it was interrupted"
-"""In the problem of an installation whose process was killed."""
+"""Part of the error text of a model's installation whose process was killed."""
 
 InstallState = Literal["available", "installing", "installed", "failed"]
 DetectorFamily = Literal["yolox", "yolo", "detr", "rt-detr", "d-fine", "rf-detr"]
 DETECTOR_FAMILIES: tuple[str, ...] = get_args(DetectorFamily)
 MAX_DETECTOR_BYTES = 500_000_000
-"""Of a user's own file. The largest YOLOX has 400 MB."""
+"""Size limit for a detector file that a user uploads. The largest YOLOX has 400 MB."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -36,12 +36,12 @@ class CatalogueStatus:
     installed_bytes: int
     state: InstallState
     step: str = ""
-    """While it is being installed; `done_bytes` of `download_bytes` have arrived."""
+    """The current step of the installation; `done_bytes` of `download_bytes` have arrived."""
     done_bytes: int = 0
     problem: str = ""
     """Why the last attempt failed; it stays during the next one."""
     is_own: bool = False
-    """A detector from the user's own file."""
+    """Whether it is a detector from the user's own file."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,7 +52,7 @@ class OwnDetector:
     name: str = ""
     family: str = ""
     classes: str = ""
-    """Their names between commas, from number 0 on."""
+    """The names of the detector's classes, separated by commas, in the order of its outputs."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -12,7 +12,7 @@ SOUNDS = (
 ALARMING_SOUNDS = frozenset({
     "breaking glass", "car alarm", "explosion", "fire alarm", "gunshot", "screaming", "smoke alarm",
 })  # fmt: skip
-"""Where room is short, they are named before other sounds."""
+"""Sounds that may mean danger. Short summaries name them before other sounds."""
 
 INCLUDED_SOUNDS: Mapping[str, tuple[str, ...]] = {
     "alarm": ("smoke alarm", "fire alarm", "car alarm"),
@@ -24,7 +24,8 @@ INCLUDED_SOUNDS: Mapping[str, tuple[str, ...]] = {
     "shouting": ("screaming",),
     "bell": ("doorbell",),
 }
-"""A question or an alert about the key also means these. Smoke and fire alarms sound alike."""
+"""For a sound that a question or a condition names: the sounds that also count as it. Smoke and
+fire alarms sound alike."""
 
 
 def expand_sounds(names: Iterable[str]) -> tuple[str, ...]:

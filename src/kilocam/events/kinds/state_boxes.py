@@ -9,7 +9,7 @@ from kilocam.core.units import MINUTE_US
 UNKNOWN_STATE = "unknown"
 """Shown in place of a state, so no state may have this name."""
 STALE_US = 3 * MINUTE_US
-"""A state that analysis has not confirmed for so long is unknown."""
+"""A box's state counts as unknown if analysis has not confirmed it for this time."""
 MIN_TAUGHT_STATES = 2
 
 # Why a state is unknown.
@@ -23,7 +23,7 @@ class BoxState:
 
     name: str
     words: str = ""
-    """What the box then shows, such as "a parked car"."""
+    """A description of what the box shows in this state, such as "a parked car"."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -31,12 +31,12 @@ class PresentState:
     """What analysis has last seen in a box."""
 
     state: str = ""
-    """Empty: unknown."""
+    """The name of the state; empty if it is unknown."""
     reason: str = ""
-    """Why it is unknown."""
+    """Why the state is unknown, such as `COVERED`; empty if it is known."""
     since_us: int = 0
     seen_us: int = 0
-    """Time of the newest footage for which it holds."""
+    """Time of the newest footage that confirmed the state."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -46,11 +46,12 @@ class StateBox:
     id: str
     camera: str
     name: str
-    """Unique for the camera, whatever its case. Events have it, so it never changes."""
+    """The box's name, unique for its camera regardless of case. Events store it, so it never
+    changes."""
     box: Box
     states: tuple[BoxState, ...]
     example_counts: tuple[int, ...] = ()
-    """In the order of `states`."""
+    """Number of example pictures of each state, in the order of `states`."""
     doubt_count: int = 0
     changed_us: int = 0
     """When its examples or words last changed."""
@@ -78,7 +79,7 @@ class StateBox:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StateExample:
-    """A picture of a box that a user has sorted."""
+    """A picture of a state box that a user has assigned to a state, for the classifier."""
 
     at_us: int
     state: str
@@ -89,7 +90,7 @@ class StateExample:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StateWords:
-    """The embedding of the words of a state."""
+    """The embedding of the text that describes a state."""
 
     state: str
     model: str
@@ -98,13 +99,13 @@ class StateWords:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TaughtBox:
-    """A box with all that a classifier learns from."""
+    """A state box with the examples and descriptions from which its classifier learns."""
 
     box: StateBox
     examples: tuple[StateExample, ...]
     words: tuple[StateWords, ...]
     has_lost_examples: bool = False
-    """Some are left out, because their key is missing."""
+    """Whether some examples are left out, because the key that decrypts them is missing."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

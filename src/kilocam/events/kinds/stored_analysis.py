@@ -1,4 +1,4 @@
-"""Stored results of analysis, from which enrichments make up the work of an earlier analyst."""
+"""Stored results of analysis, from which enrichments catch up on what an earlier analyst left."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
@@ -10,12 +10,12 @@ from kilocam.core.units import HOUR_US
 from kilocam.events.kinds.analysis_results import Contribution
 
 MAX_AGE_US = HOUR_US
-"""The work for older footage is not made up."""
+"""Enrichments do not catch up on footage that is older than this."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ChangedWindow:
-    """An analysed window with a change and without OCR text."""
+    """An analysed window whose picture changed, and that has no OCR text yet."""
 
     window: Window
     looked_us: int
@@ -24,13 +24,14 @@ class ChangedWindow:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StoredEvent:
-    """An event of an object, and the results that it has."""
+    """A stored event of an object, and which enrichments it has already."""
 
     window: Window
-    """That of its last contribution. Nothing else is stored right after its start."""
+    """The window of its last contribution. No other contribution begins right after that window's
+    start, so one can be added there."""
     looked_us: int
     contribution: Contribution
-    """With the boxes of all loaded windows."""
+    """One contribution that joins the event's boxes from all loaded windows."""
     has_plate: bool = False
     embedded_by: Sequence[str] = ()
 
@@ -43,7 +44,7 @@ class StoredAnalysis:
     windows: list[ChangedWindow] = field(default_factory=list)
     events: list[StoredEvent] = field(default_factory=list)
     is_backfill: bool = False
-    """Such objects get only what `add_objects` gives them."""
+    """Whether the events come from a back-fill. They get only the enrichments of `add_objects`."""
 
     def since(self, looked_us: int) -> StoredAnalysis:
         """The part that was analysed since a time."""

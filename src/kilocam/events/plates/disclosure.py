@@ -1,4 +1,4 @@
-"""Prepares the plates and faces of events for somebody: with their names, or not at all."""
+"""Prepares the plates and faces of events for a reader: adds their names, or removes them."""
 
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
@@ -17,7 +17,7 @@ LoadPeople = Callable[[str], Awaitable[KnownPeople]]
 
 
 def is_masked(event: Event, masks: Redactions) -> bool:
-    """Whether a mask touches the best picture of an event, or a place where it was read."""
+    """Whether a mask touches an event's best box, or where its plate, face or tags were read."""
     masks = masks_at(masks_during(masks, event.start_us, event.end_us), event.start_us)
     return any(touches_mask(box, masks) for box in (event.box, *parse_boxes(event.read_boxes)))
 
@@ -44,7 +44,8 @@ async def load_for_events(
 def disclose_face(event: Event, known: KnownPeople) -> Event:
     """The event with the name for its face, or without its face if `known` hides that.
 
-    Whoever has selected events by their faces must compare the results again.
+    A caller that has selected events by face must filter the results again, as the face may be
+    gone.
     """
     if not event.face:
         return event

@@ -63,7 +63,7 @@ _FACES = {
 
 
 class FaceMention(NamedTuple):
-    """The words that mean faces, the rest of the search, and what they find."""
+    """Words in a search that name a face or a person, the rest of the search, and their filters."""
 
     words: str
     rest: str
@@ -72,7 +72,7 @@ class FaceMention(NamedTuple):
 
 
 def _find_face_mentions(text: str, known: KnownNames) -> Iterator[FaceMention]:
-    """Those of a search in lower case, the longest name first. Quoted words mean text."""
+    """Yield the faces and people that a lower-case search may name, the longest name first."""
     if not known.people.cameras or '"' in text:
         return
     for face, pattern in _FACES.items():
@@ -94,14 +94,14 @@ class PlateResult:
 
     found: Sequence[SearchMatch]
     is_whole: bool
-    """These are all matches."""
+    """Whether `found` has all matches, and not only the newest."""
     wanted: EventFilter
     names_time: bool
     unmatched_words: tuple[str, ...]
 
     @property
     def note(self) -> str:
-        """What was left out, as sentences."""
+        """Sentences for the user on what the search left out; empty if nothing."""
         words = ", ".join(f'"{each}"' for each in self.unmatched_words)
         by_face = bool(self.wanted.attributes)
         notes = (
@@ -112,7 +112,7 @@ class PlateResult:
         return " ".join(each for each in notes if each)
 
     def page_in_time_order(self, cursor: str | None, limit: int) -> ResultPage[SearchMatch]:
-        """From the start of the searched time on, else the newest first; near matches last.
+        """A page of the matches, near ones last. Oldest first if a time is given, else newest.
 
         Raises:
             InvalidEventRequest: the cursor is not that of a page before.
@@ -214,7 +214,10 @@ class PlateSearch:
         return None
 
     async def _is_free(self, mention: FaceMention, text: str, context: QueryContext) -> bool:
-        """A "brown car" is not that of Tom Brown, and "Anna's room" may be a camera."""
+        """Whether a person's name has no other meaning in this search, such as a colour or camera.
+
+        A "brown car" is not that of Tom Brown, and "Anna's room" may be a camera.
+        """
         try:
             words = (await self.events.parse_query(self.tenant, text, context)).words
         except InvalidEventRequest:  # the rest is in another language
@@ -291,7 +294,7 @@ class PlateSearch:
     async def _find_texts(
         self, mention: PlateMention, wanted: EventFilter, context: QueryContext
     ) -> Sequence[Event]:
-        """OCR text with the plate: of earlier releases, and of vehicles that were not detected."""
+        """Find the plate in OCR text, which covers vehicles that have no event with a plate."""
         if not looks_like_plate(mention.plate) or (wanted.labels and TEXT not in wanted.labels):
             return ()
         answer = await self.events.search(

@@ -1,1 +1,1 @@
-"""Operations that work on the past again: with a rule, or with the examples of a state box."""
+"""Operations that evaluate the past again: with a drawn rule, or a state box's examples."""

@@ -1,4 +1,4 @@
-"""The kind `apply_rule`: applies a rule to earlier events, an hour in each step."""
+"""The operation `apply_rule`: applies a drawn rule to past events, an hour in each step."""
 
 from dataclasses import dataclass
 from typing import Annotated
@@ -25,7 +25,10 @@ class EvaluateRule(RangeIn):
 
 @dataclass(frozen=True, slots=True)
 class RuleEvaluation:
-    """A step replaces the results of its hour, so it can be repeated and needs no undo."""
+    """Runs `apply_rule`.
+
+    A step replaces its hour's hits, so it can be repeated and needs no undo.
+    """
 
     fleet: Fleet
     hits: RuleHitStore
@@ -35,7 +38,7 @@ class RuleEvaluation:
         self.long.add(OperationKind(_KIND, self._step))
 
     async def prepare(self, caller: Caller, given: EvaluateRule) -> NewOperation:
-        """Check a request, and make its order."""
+        """Check a request, and describe the operation that carries it out."""
         check_time_order(given.start, given.end)
         rule = await self.fleet.rules.rule(caller.tenant, given.id, given.name)
         if not 0 < given.end - given.start <= _MAX_DAYS * DAY_US:

@@ -17,9 +17,10 @@ from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.access.long_calls import LongCalls
 
 PAST_DAYS = 2
-"""Two days include all of yesterday."""
+"""Number of past days that are worked out again after teaching; two include all of yesterday."""
 _SORTING_S = 20
-"""Examples come several at a time; one operation serves those of this time."""
+"""The operation starts this long after a new example, so that one serves all examples of this
+time."""
 
 
 class OneStateBox(ApiModel):
@@ -38,7 +39,11 @@ class StatePastOut(ApiModel):
 
 @dataclass(frozen=True, slots=True)
 class PastStates:
-    """The box reports the progress, because operators and sites do not share their operations."""
+    """Starts the operation that computes a box's past states, and reports its progress.
+
+    The progress is reported for the box, because operators and sites cannot see each other's
+    operations.
+    """
 
     store: StateBoxStore
     long: LongCalls
@@ -68,7 +73,7 @@ class PastStates:
                 await self._begin(replace(caller, key=None), given, order)
 
     async def status(self, tenant: str, box: StateBox) -> StatePastOut:
-        """Of the operations for a box."""
+        """The progress and the last error of the operations for a box."""
         records = await self._records(tenant, box)
         error = records[0].error if records else None
         return StatePastOut(

@@ -1,4 +1,4 @@
-"""Rules for several objects together: crowds and left objects. Pure functions.
+"""Drawn rules that concern several objects together: crowds and left objects. Pure functions.
 
 Results are stored by minute. The hits of a minute depend only on positions in it and in a limited
 time around it (`reach_us`). So a minute can be evaluated again at any time.
@@ -17,8 +17,8 @@ from kilocam.events.rules.tracks import ObjectTrack, TrackPoint, join_tracks
 
 GROUP_RULE_KINDS = ("crowd", "left_object")
 MAX_UNSEEN_US = 65_000_000
-"""Two positions further apart are separate stays. Still objects are reported every 30 s, and
-tracking continues for 60 s without a detection."""
+"""Two positions of an object that are further apart in time belong to separate stays. Still objects
+are reported every 30 s, and tracking continues for 60 s without a detection."""
 _WIDTHS_HIGH = 3
 """A person's height divided by the width; converts box heights to widths."""
 
@@ -26,7 +26,7 @@ Visit = tuple[int, int]
 
 
 def reach_us(rule: Rule) -> tuple[int, int]:
-    """How long before and after a minute positions affect its hits."""
+    """How far before and after a minute the positions of objects affect a rule's hits in it."""
     seconds = rule.test.seconds if isinstance(rule.test, LeftObject) else 0.0
     return round(seconds * 1e6) + MAX_UNSEEN_US, MAX_UNSEEN_US
 
@@ -62,7 +62,10 @@ def find_group_hits(
 def find_joined_group_hits(
     objects: Sequence[Sequence[ObjectTrack]], rule: Rule, zones: Mapping[str, Zone], minutes: range
 ) -> Iterator[RuleHit]:
-    """The same for objects that may be several events; a hit goes to the event of its time."""
+    """Like `find_group_hits`, but an object may be split over several events.
+
+    Each hit is assigned to the event that showed the object at the hit's time.
+    """
     parts_of = {parts[0].event: parts for parts in objects}
     for hit in find_group_hits(list(map(join_tracks, objects)), rule, zones, minutes):
         parts = parts_of[hit.event] if hit.event else ()
@@ -71,7 +74,7 @@ def find_joined_group_hits(
 
 
 def _stays(track: ObjectTrack, zone: Zone, labels: frozenset[str]) -> Iterator[list[TrackPoint]]:
-    """Runs of positions in the zone."""
+    """Split a track into its stays in a zone: runs of consecutive positions inside it."""
     run: list[TrackPoint] = []
     for seen in track.points:
         inside = has_label(labels, seen.label) and contains(zone.polygon, seen.foot)
@@ -87,7 +90,11 @@ def _stays(track: ObjectTrack, zone: Zone, labels: frozenset[str]) -> Iterator[l
 def _crowds(
     runs: Sequence[Sequence[TrackPoint]], rule: Rule, count: int, minutes: range
 ) -> Iterator[RuleHit]:
-    """At most one hit a minute: when the crowd was complete, with its largest size."""
+    """The hits of a crowd rule, at most one a minute.
+
+    A hit's time is when `count` objects were first there together. Its value is their highest
+    number.
+    """
     stays = [(run[0].at_us, run[-1].at_us) for run in runs]
     for minute in minutes:
         here = [stay for stay in stays if stay[0] < minute + MINUTE_US and stay[1] >= minute]

@@ -1,4 +1,4 @@
-"""Stores rule hits and updates them when events change; also evaluates rules over past events.
+"""Stores the hits of drawn rules, updates them when events change, and evaluates past events.
 
 `apply_rules` runs in the transaction that changed events: 1. load the camera's rules; 2. delete the
 hits of these events; 3. evaluate the rules on their current positions; 4. update the events' zones;
@@ -47,13 +47,14 @@ from kilocam.events.window_pictures import load_pictures
 _SQL = load_queries("kilocam.events.rules")
 
 LoadRules = Callable[[Transaction, str, str], Awaitable[Sequence[Rule]]]
-"""Loads the rules of a tenant's camera in the given transaction."""
+"""Loads the drawn rules of a tenant's camera in the given transaction."""
 
 MAX_EVALUATED_US = DAY_US
 """Longest time that one request can evaluate."""
 BATCH_EVENTS = 100
 BATCH_MINUTES = 10
-"""Size of one transaction when evaluating the past; the camera's partition is locked meanwhile."""
+"""One transaction evaluates `BATCH_EVENTS` past events or, for a group rule, this number of
+minutes. The camera's partition is locked meanwhile."""
 _NO_EVENT = str(UUID(int=0))
 
 
@@ -64,7 +65,11 @@ async def apply_rules(
     touched: Sequence[str],
     pictures: Sequence[AnalysedPicture] = (),
 ) -> None:
-    """Update the rule hits of events that a window has changed, and the marks of its pictures."""
+    """Update the hits of the camera's drawn rules for the events that a window has changed.
+
+    Also stores where its pictures show movement across a line that no object explains
+    (`uncounted.py`).
+    """
     tenant, camera = window.tenant, window.camera
     if not (touched or any(each.missed for each in pictures)):
         return
@@ -88,7 +93,11 @@ async def apply_rules(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HitCount:
-    """Number of hits of a rule. One of the kind `UNCOUNTED` has none: its line has missed many."""
+    """The number of hits of a drawn rule, for one direction and class.
+
+    An entry of the kind `UNCOUNTED` has no hits. It says that the rule's line missed many
+    crossings.
+    """
 
     rule: str
     kind: str
@@ -99,7 +108,7 @@ class HitCount:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EvaluationResult:
-    """The result of evaluating a rule over past events."""
+    """The result of evaluating a drawn rule over past events."""
 
     events: int
     """Number of evaluated events."""
@@ -108,7 +117,7 @@ class EvaluationResult:
 
 
 class RuleHitStore:
-    """Reads rule hits, and evaluates rules over past events. The first argument is the tenant."""
+    """Reads the hits of drawn rules, and evaluates these rules over past events."""
 
     def __init__(self, database: TenantDatabase, rules_of: LoadRules) -> None:
         self._database = database
@@ -166,9 +175,10 @@ class RuleHitStore:
     async def try_zones(
         self, tenant: str, events: Sequence[Event], names: Sequence[str]
     ) -> list[Event]:
-        """Those events that entered one of these zones as drawn now, in their first five minutes.
+        """Test past events against zones as they are drawn now, without storing anything.
 
-        They have only these zones. Nothing is stored.
+        Returns the events that entered one of the named zones in their first five minutes, with
+        only those zones in `zones`.
         """
         found: list[Event] = []
         for camera in {each.camera for each in events}:
@@ -283,7 +293,7 @@ async def _apply_to_events(
     rules: Sequence[Rule],
     events: Sequence[str],
 ) -> None:
-    """Update the hits of events for some rules; hits of other and deleted rules stay."""
+    """Replace the hits of these events for the `applied` rules; hits of other rules stay."""
     chains = await find_chains(transaction, key, events)
     events = [event for chain in chains for event in chain]
     names, since_us = [rule.name for rule in applied], earliest_row_us(events)
@@ -327,7 +337,7 @@ def _track_hits(
     applied: Sequence[Rule],
     zones: Mapping[str, Zone],
 ) -> list[RuleHit]:
-    """The hits of objects; a chain has the events of one."""
+    """The hits of single objects. Each chain lists the events that show one object."""
     return [
         hit
         for parts in _build_objects(rows, chains)
@@ -347,7 +357,7 @@ def _group_hits(
 
 
 def _build_objects(rows: Sequence[Row], chains: Iterable[Sequence[str]]) -> list[list[ObjectTrack]]:
-    """The tracks of each chain that has rows; an event outside the chains is an object, too."""
+    """Group the rows' tracks by object: one list for each chain, and one for each other event."""
     tracks = {track.event: track for track in build_tracks(rows)}
     joined = [[tracks.pop(event) for event in chain if event in tracks] for chain in chains]
     return [*filter(None, joined), *([track] for track in tracks.values())]
@@ -356,7 +366,7 @@ def _build_objects(rows: Sequence[Row], chains: Iterable[Sequence[str]]) -> list
 def build_tracks(rows: Iterable[Row]) -> list[ObjectTrack]:
     """Build tracks from rows sorted by event and window; a track has the class of its event.
 
-    That class also stands for the less precise labels that the object had before.
+    That class replaces less precise labels at earlier positions, such as `vehicle` before `car`.
     """
     found = []
     for event, group in groupby(rows, key=lambda row: str(row["event"])):
@@ -398,7 +408,10 @@ async def _put(transaction: Transaction, key: CameraKey, hits: Sequence[RuleHit]
 async def _add_stays_to_moves(
     transaction: Transaction, tenant: str, hits: Sequence[RuleHit]
 ) -> None:
-    """Rebuild the parked things that a rule has found, so that each hit makes an incident."""
+    """Add a move to each parked thing that a left-object or loitering rule has hit.
+
+    Only moves make incidents, so Review would not show the hit otherwise.
+    """
     stays = [
         (hit.event, hit.at_us)
         for hit in hits

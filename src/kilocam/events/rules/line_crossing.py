@@ -9,7 +9,8 @@ from kilocam.events.rules.tracks import BORDER_TOLERANCE, TrackPoint
 
 LEFT_TO_RIGHT, RIGHT_TO_LEFT = "left_to_right", "right_to_left"
 _FLICKER_US, _FLICKER_SIZES = 2_000_000, 0.75
-"""The box of somebody in a group jumps to a neighbour and back within this time and distance."""
+"""A crossing that is reversed within this time, and within this share of the object's size from the
+line, is not counted. In a group, a box may jump to a neighbour and back."""
 
 
 def line_crossings(line: Line, points: Sequence[TrackPoint]) -> list[tuple[int, str]]:
@@ -42,7 +43,7 @@ def line_crossings(line: Line, points: Sequence[TrackPoint]) -> list[tuple[int, 
 
 
 def _clear_side(line: Line, seen: TrackPoint, sizes: float) -> int:
-    """The side of the line: 1 right, -1 left, 0 within so many of the object's sizes."""
+    """The object's side of the line: 1 right, -1 left, 0 if within `sizes` times its own size."""
     (x0, y0), (x1, y1), (_, _, w, h) = line.first, line.second, seen.box
     off = side_of_line(line.first, line.second, seen.foot)
     may_differ = sizes * (abs(x1 - x0) * h + abs(y1 - y0) * w)

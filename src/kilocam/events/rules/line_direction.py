@@ -13,7 +13,8 @@ from kilocam.events.columns import load_event_queries
 _SQL = load_queries("kilocam.events.rules")
 _EVENT_SQL = load_event_queries()
 _OPPOSITE_COSINE = -0.9
-"""About 155 degrees. A line that is turned less was drawn anew, and its old counts stay."""
+"""A changed line counts as reversed if the cosine between old and new is below this, about 155
+degrees. A line that is turned less was drawn anew, and its old counts stay."""
 
 
 async def follow_line_direction(
@@ -36,6 +37,6 @@ async def follow_line_direction(
 
 
 def _are_opposed(one: Line, other: Line) -> bool:
-    """Whether they are nearly opposite: a line can be moved a little and swapped at once."""
+    """Whether two lines point in nearly opposite directions; a swapped line may also have moved."""
     old, new = ([b - a for a, b in zip(e.first, e.second, strict=True)] for e in (one, other))
     return math.sumprod(old, new) < _OPPOSITE_COSINE * math.hypot(*old) * math.hypot(*new)

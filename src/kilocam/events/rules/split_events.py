@@ -1,4 +1,4 @@
-"""Finds events that show one object, one after the other, so that rules count it once.
+"""Finds successive events that show one object, so that drawn rules count it once.
 
 After an outage the live analysis opens a second event for an object. Late windows then extend both
 events until they meet. They are joined if place, kind and appearance fit where they meet, and no
@@ -23,20 +23,23 @@ from kilocam.events.rules.tracks import TrackPoint
 _SQL = load_queries("kilocam.events.rules")
 
 MAX_GAP_S, MAX_STILL_GAP_S = 5, 60
-"""From one event to the next. A still object is reported only every 30 s."""
+"""Longest pause between two events of one moving object, and of one still object. A still object is
+reported only every 30 s."""
 MAX_OVERLAP_S = 15
-"""Late windows may add to the two events in turn."""
+"""Two events of one object may overlap by this time, as late windows may add to both in turn."""
 _MIN_REACH, _REACH_PER_S = 0.5, 0.25
-"""Distance of an object from its expected place, in its heights."""
+"""How far an object may be from its expected place, in its own heights: a base distance, and more
+for each second of the pause."""
 _MIN_STILL_OVERLAP = 0.6
 _MAX_SIZE_RATIO = 1.6
 _ASPECT = 16 / 9
-"""The shape of the picture is not stored; a narrower one only makes the limits stricter."""
+"""The assumed shape of the picture, which is not stored. For a narrower one the limits are only
+stricter."""
 _COMPARED_APPEARANCES = 3
 
 
 class _Link(NamedTuple):
-    """An event may continue another one; the best links sort first."""
+    """A candidate for joining: event `later` may continue event `earlier`. The best sort first."""
 
     gap_us: int
     distance: float
@@ -47,7 +50,10 @@ class _Link(NamedTuple):
 async def find_chains(
     transaction: Transaction, key: CameraKey, events: Collection[str]
 ) -> list[list[str]]:
-    """The events of each object in order of time, for these events and all that may join them."""
+    """Group these events, and all that may continue or precede them, into chains.
+
+    A chain lists the events that show one object, in order of time.
+    """
     known, new, links = set(events), set(events), set[_Link]()
     while new:
         links |= await _find_links(transaction, key, sorted(new))
@@ -57,7 +63,7 @@ async def find_chains(
 
 
 def _build_chains(events: set[str], links: Iterable[_Link]) -> list[list[str]]:
-    """An event continues at most one other, and is continued by at most one."""
+    """Join events by their best links. Each has at most one predecessor and one successor."""
     following: dict[str, str] = {}
     firsts = set(events)
     for link in sorted(links):
@@ -136,13 +142,13 @@ def _may_follow(points: Sequence[TrackPoint], index: int, *, is_still: bool) -> 
 
 
 def _extrapolate(far: TrackPoint, near: TrackPoint, at_us: int) -> Point:
-    """Where the foot is at a time if it keeps its velocity between two positions."""
+    """Where the object's foot is at `at_us`, if it keeps its velocity from `far` to `near`."""
     (far_x, far_y), (x, y), elapsed_us = far.foot, near.foot, near.at_us - far.at_us
     share = (at_us - near.at_us) / elapsed_us if elapsed_us else 0.0
     return x + share * (x - far_x), y + share * (y - far_y)
 
 
 def _distance(foot: Point, seen: TrackPoint) -> float:
-    """In heights of the object."""
+    """The distance from a point to the object's foot, in heights of the object."""
     x, y = seen.foot
     return hypot((foot[0] - x) * _ASPECT, foot[1] - y) / max(seen.box[3], 1e-6)

@@ -1,4 +1,4 @@
-"""Whether an object stayed long enough, and at the right hours. For alerts and for questions."""
+"""Checks whether an object stayed long enough, and within given hours; for alerts and questions."""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -13,11 +13,12 @@ from kilocam.core.units import MINUTE_US, SECOND_US
 _SQL = load_queries("kilocam.events.rules")
 
 _STEP_US = 30 * MINUTE_US
-"""A long stay may have begun before the hours, and ended after them."""
+"""A long stay is compared with the hours at this interval, because it may begin before them and end
+after them."""
 Stay = tuple[int, int]
-"""The first and the last moment."""
+"""The first and the last moment of an object's stay, in microseconds."""
 ZoneVisits = Mapping[tuple[str, str], Sequence[Stay]]
-"""By event and zone."""
+"""The stays of objects in zones, by event id and zone name."""
 
 
 def find_stays(event: str, whole: Stay, zones: Sequence[str], visits: ZoneVisits) -> list[Stay]:
@@ -27,14 +28,17 @@ def find_stays(event: str, whole: Stay, zones: Sequence[str], visits: ZoneVisits
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StayCondition:
-    """With zones, a visit to one of them must fit; without, the whole event."""
+    """Demands that an object stays `min_seconds`, at a time within `hours`.
+
+    With `zones`, one visit to one of them must meet this. Without, the whole event must.
+    """
 
     zones: Sequence[str]
     min_seconds: int
     hours: ActiveTimes | None
     timezone: tzinfo
     since_us: int
-    """The hours of earlier days do not count."""
+    """The stay is compared with the hours only from this time on, and at its last moment."""
 
     def fits(self, event: str, whole: Stay, visits: ZoneVisits, active_us: int) -> bool:
         """Whether a stay is long enough at some moment within the hours, up to `active_us`."""
@@ -43,7 +47,7 @@ class StayCondition:
     def last_fit_us(
         self, event: str, whole: Stay, visits: ZoneVisits, active_us: int
     ) -> int | None:
-        """The last such moment."""
+        """The last moment at which the condition is met, as `fits` tests it; None if never."""
         stays = find_stays(event, whole, self.zones, visits)
         moments = (at for stay in stays for at in self._moments(*stay, active_us))
         hours, zone = self.hours, self.timezone

@@ -1,4 +1,4 @@
-"""Rules for one tracked object: zones, lines, loitering and speed.
+"""Drawn rules that concern one tracked object: zones, lines, loitering and speed.
 
 Pure functions over all positions of an object, sorted by time. The result does not depend on how
 many parts the positions were stored in, or in which order.
@@ -24,22 +24,24 @@ SPEED_SPAN_US = 4_000_000
 MAX_POSITION_GAP_US = 5_000_000
 """Longest gap between positions in one speed measurement."""
 MIN_POSITIONS = 4
-"""With fewer positions, two people confused by the tracker look like one fast person."""
+"""Minimum number of positions for a speed. With fewer, two people whom the tracker confused look
+like one fast person."""
 FOOT_JITTER = 0.02
 """Standard deviation of the foot position, as a share of the box height."""
 _STUDENT_T_95 = (4.30, 3.18, 2.78, 2.57, 2.45, 2.36, 2.31, 2.26, 2.23)
 """Student's t for 95 % and 2, 3, … degrees of freedom; the last value serves for all more."""
 KMH_PER_METRE_PER_SECOND = 3.6
 _ON_REQUEST = (UNKNOWN, PACKAGE)
-"""Only rules that name these classes count them."""
+"""Classes that a drawn rule counts only if it names them."""
 CONTINUED_VISIT = -1
-"""The ordinal of the rest of a visit that an earlier event of the object began, and of the visit
-of an unknown thing. It gives its event the zone and the stay, but is neither counted nor listed."""
+"""The `ordinal` of a zone hit that is neither counted nor listed, but gives its event the zone and
+the stay. It marks the rest of a visit that an earlier event of the object began, and the visit of
+an unknown thing."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RuleHit:
-    """An object or a group met the condition of a rule."""
+    """One occasion on which an object or a group met a drawn rule, such as one line crossing."""
 
     rule: str
     kind: str
@@ -60,12 +62,15 @@ class RuleHit:
 
 
 def rule_labels(rule: Rule) -> frozenset[str]:
-    """The labels that a rule applies to; empty: see `has_label`."""
+    """The event labels that a drawn rule names; empty if it names none (see `has_label`)."""
     return frozenset(stored_labels(rule.classes))
 
 
 def has_label(labels: frozenset[str], label: str) -> bool:
-    """Whether a rule with these labels applies. One without any leaves `_ON_REQUEST` out."""
+    """Whether a rule with these `labels` counts an object. An empty set means nearly all.
+
+    Unknown things and parcels count only if they are named.
+    """
     return label in labels if labels else label not in _ON_REQUEST
 
 
@@ -88,7 +93,7 @@ def find_hits(track: ObjectTrack, rule: Rule, zones: Mapping[str, Zone]) -> list
 def find_joined_hits(
     parts: Sequence[ObjectTrack], rule: Rule, zones: Mapping[str, Zone]
 ) -> list[RuleHit]:
-    """The hits of an object that is several events; each goes to the event of its time."""
+    """The hits of an object that spans several events; each goes to the event of its time."""
     if len(parts) == 1:
         return find_hits(parts[0], rule, zones)
     event_at = {seen.at_us: part.event for part in parts for seen in part.points}

@@ -57,7 +57,7 @@ def build_track(event: str, label: str, points: Iterable[TrackPoint]) -> ObjectT
 
 
 def join_tracks(parts: Sequence[ObjectTrack]) -> ObjectTrack:
-    """The track of an object that is several events; it has the id of the first."""
+    """Join the tracks of an object's successive events into one, with the first event's id."""
     label = final_label([part.label for part in parts])
     return build_track(parts[0].event, label, (seen for part in parts for seen in part.points))
 

@@ -1,7 +1,8 @@
-"""Finds out where a line cannot count: much moves across it that the detector does not find.
+"""Notices when a line's count is too low, because the detector misses objects that cross it.
 
-Each such window leaves a mark among the line's hits. A mark is no hit. Headlights and rain leave
-one now and then, so only many marks make a count a lower limit.
+Each window with unexplained movement across the line leaves a mark among the line's hits. A mark is
+not counted as a hit. Headlights and rain leave one now and then, so only many marks make the count
+a lower limit.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -12,16 +13,17 @@ from kilocam.events.kinds.analysed_pictures import AnalysedPicture
 from kilocam.events.rules.track_rules import RuleHit
 
 UNCOUNTED = "uncounted"
-"""The kind of a mark."""
+"""The `kind` of a stored row that is no hit, but marks unexplained movement across a line."""
 MIN_WAYS = 2
-"""Of one picture, across the line."""
+"""A picture leaves a mark if at least this number of its unexplained movements cross the line."""
 MIN_MARKS, MIN_SHARE = 4, 0.2
-"""In one hour, and as a share of the crossings that were counted."""
+"""A line's count is a lower limit if hours with at least `MIN_MARKS` marks have, in total, at least
+`MIN_SHARE` as many marks as there are counted crossings."""
 _ORDINAL = -2
 
 
 def find_marks(pictures: Iterable[AnalysedPicture], rules: Sequence[Rule]) -> Iterator[RuleHit]:
-    """The marks of those rules that are lines."""
+    """Yield a mark for each picture and line where unexplained movement crosses the line."""
     lines = [(rule, rule.test) for rule in rules if isinstance(rule.test, Line)]
     for picture in pictures:
         for rule, line in lines:

@@ -45,7 +45,10 @@ def _look_up(words: Sequence[str], index: Mapping[str, str]) -> Iterator[str]:
 
 @cache
 def _index_meanings(path: Path) -> Mapping[str, str]:
-    """The first word of each entry, by its meanings, and else by their parts and participles."""
+    """A language's dictionary reversed: for each English meaning, the first word of its entry.
+
+    Single words of meanings, and their participles, are keys too.
+    """
     file = load_language(path)
     has_capitals = any(one.istitle() for one, _, _ in file.nouns.values())
     first, further, parts = dict[str, str](), dict[str, str](), dict[str, str]()

@@ -13,9 +13,9 @@ _HOUR = 60
 _HALF_DAY = 12 * _HOUR
 DAY_MINUTES = 24 * _HOUR
 _TOLERANCE_MINUTES = 15
-"""A time such as "at five" may be up to so many minutes earlier or later."""
+"""A time such as "at five" covers this number of minutes before and after it."""
 _AROUND_MINUTES = 30
-"""The same for "around five"."""
+"""A time such as "around five" covers this number of minutes before and after it."""
 _PARTS = {
     "": (0, DAY_MINUTES),
     "morning": (6 * _HOUR, _HALF_DAY),
@@ -38,7 +38,7 @@ Minutes = tuple[int, int]
 class _Clock:
     minute: int
     hours: Literal["12", "24", "either"]
-    """`either`: 8:30 may mean the morning or the evening."""
+    """The clock in which the time was written. With `either`, 8:30 may be morning or evening."""
 
 
 def part_of_day_minutes(part: str) -> Minutes:

@@ -71,9 +71,9 @@ _SEARCH_SQL = load_event_queries("kilocam.events.search")
 _CURSOR_SQL = load_event_queries("kilocam.events.search", "cursor_at.sql")
 
 _MAX_READS = 20
-"""Queries for one page, if the caller may see only few of the events."""
+"""Maximum number of queries to fill one page, if the caller may see only few of the events."""
 PageStart = tuple[int | None, str | None]
-"""Start and id of the event before the page."""
+"""Where a page begins: the start time and id of the event before it; None for the first page."""
 
 
 class EventQueries(EventSearch):
@@ -172,7 +172,7 @@ class EventQueries(EventSearch):
         )
 
     async def events_by_id(self, tenant: str, starts: Mapping[str, int]) -> list[Event]:
-        """Return those that exist, in the order of `starts`, which has each one's `start_us`."""
+        """Load events by id, skipping missing ones. `starts` gives each id's `start_us`."""
         async with event_transaction(self.database, tenant) as transaction:
             between = {id_: (start_us, start_us) for id_, start_us in starts.items()}
             found = {each.id: each for each in await fetch_events(transaction, tenant, between)}
@@ -182,7 +182,7 @@ class EventQueries(EventSearch):
     async def _begin_search(
         self, tenant: str, text: str, context: QueryContext, only: Sequence[str], plan: PlanStep
     ) -> tuple[SearchQuery, Sequence[SearchMatch]]:
-        """One transaction does both, which is faster."""
+        """Parse the question and find its best matches in one transaction, which is faster."""
         async with event_transaction(self.database, tenant, replica=True) as transaction:
             query = await self._parse_query(transaction, tenant, text, context, only)
             step = plan(query)
@@ -190,7 +190,7 @@ class EventQueries(EventSearch):
 
     @repeat_on_primary
     async def find_matches(self, tenant: str, step: SearchStep) -> Sequence[SearchMatch]:
-        """Return the events of a step, in no order."""
+        """Run one step of a search and return its matches, in no order."""
         if step.kind == "newest":
             events = await self._events(tenant, step.wanted, (None, None), step.most)
             return [SearchMatch(event=each, score=0, matched=frozenset()) for each in events]
@@ -205,7 +205,7 @@ class EventQueries(EventSearch):
     async def candidate_starts(
         self, tenant: str, step: SearchStep, cameras_without_text: Sequence[str]
     ) -> CandidateStarts:
-        """Return when the events began that a step ranks."""
+        """Return the start times of the events that a search step would rank, to merge regions."""
         async with event_transaction(self.database, tenant, replica=True) as transaction:
             return await find_candidate_starts(
                 transaction, tenant, step.query, step.wanted, cameras_without_text
@@ -233,7 +233,7 @@ class EventQueries(EventSearch):
     async def parse_query(
         self, tenant: str, text: str, context: QueryContext = NO_CONTEXT, only: Sequence[str] = ()
     ) -> SearchQuery:
-        """Return a question as a search of the cameras `only` understands it.
+        """Parse a question into a search, for the cameras `only` or for all.
 
         Raises:
             InvalidEventRequest: the question has a time that cannot be read, or excludes something.
@@ -249,7 +249,7 @@ class EventQueries(EventSearch):
         cameras_without_text: Sequence[str],
         zone: tzinfo | None,
     ) -> Facets:
-        """Count events as `facets` does."""
+        """Count the events in `scope` by class, camera, colour and hour."""
         async with event_transaction(self.database, tenant, replica=True) as transaction:
             return await count_facets(
                 transaction, tenant, scope, zone or self._zone, cameras_without_text
@@ -306,7 +306,7 @@ class EventQueries(EventSearch):
             return ChangeCursor.before(await transaction.fetchval(_SQL["now_at"]))
 
     async def cursor_at(self, tenant: str, at_us: int) -> ChangeCursor:
-        """Return a cursor before the changes of all events that lasted until a time or later."""
+        """Return a cursor from which `changes` gives all events that ended at `at_us` or later."""
         async with event_transaction(self.database, tenant) as transaction:
             first = await transaction.fetchval(_CURSOR_SQL["cursor_at"], tenant, at_us)
         return ChangeCursor.before(first)
@@ -351,7 +351,7 @@ class EventQueries(EventSearch):
     async def former_labels(
         self, tenant: str, events: Sequence[Event | WithdrawnEvent], labels: Collection[str]
     ) -> dict[str, str]:
-        """By id, for those of the events that once had one of `labels`: that label."""
+        """For each of these events that once had one of `labels`: that label, by event id."""
         if not events:
             return {}
         ids, since_us = [each.id for each in events], min(each.start_us for each in events)
@@ -539,7 +539,7 @@ def _id_and_earliest_row(text: str) -> tuple[str, int | None]:
 
 
 def _only_shown_attributes(wanted: EventFilter, shown: AccessFilter[Event]) -> AccessFilter[Event]:
-    """A match must not tell an attribute that is hidden from the caller."""
+    """Extend an access filter to drop events that match only by an attribute that it hides."""
 
     async def keep(events: Sequence[Event]) -> list[Event]:
         return [each for each in await shown(events) if wanted.accepts_attributes(each)]

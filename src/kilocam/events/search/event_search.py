@@ -31,7 +31,7 @@ NO_CONTEXT = QueryContext()
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SearchStep:
-    """One read of a search: the best matches, similar spellings, or the newest with all words."""
+    """One database read of a search: the best matches, similar spellings, or the newest matches."""
 
     kind: Literal["best", "misspelt", "newest"]
     query: SearchQuery
@@ -67,11 +67,11 @@ class EventSearch(ABC):
     async def parse_query(
         self, tenant: str, text: str, context: QueryContext = NO_CONTEXT, only: Sequence[str] = ()
     ) -> SearchQuery:
-        """Return a question as a search of the cameras `only` understands it."""
+        """Parse a question into a search, for the cameras `only` or for all."""
 
     @abstractmethod
     async def find_matches(self, tenant: str, step: SearchStep) -> Sequence[SearchMatch]:
-        """Return the events of a step, in no order."""
+        """Run one step of a search and return its matches, in no order."""
 
     @abstractmethod
     async def page_matches(
@@ -92,7 +92,7 @@ class EventSearch(ABC):
         cameras_without_text: Sequence[str],
         zone: tzinfo | None,
     ) -> Facets:
-        """Count events as `facets` does."""
+        """Count the events in `scope` by class, camera, colour and hour."""
 
     async def _begin_search(
         self, tenant: str, text: str, context: QueryContext, only: Sequence[str], plan: PlanStep

@@ -21,14 +21,17 @@ from kilocam.events.types import Event, EventFilter, SearchResult
 _SQL = load_event_queries("kilocam.events.search")
 
 _MAX_EVENTS = 10_000
-"""Only the newest matches are counted."""
+"""Facets count at most this number of matches, the newest."""
 _MAX_VALUES = 20
-"""Values of one facet; hours are never cut."""
+"""Maximum number of values listed for one facet. The facet of hours is never cut."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MatchScope:
-    """The conditions for pages and facets. It contains no event, so any region may get it."""
+    """What an event needs to match as well as a search's best result; for paging and facets.
+
+    It contains no event data, so it may be sent to any region.
+    """
 
     wanted: EventFilter
     words: str
@@ -36,7 +39,7 @@ class MatchScope:
 
     @classmethod
     def of(cls, answer: SearchResult) -> Self | None:
-        """None: nothing matches."""
+        """The scope of a search's best result; None if nothing really matched."""
         if answer.wanted is None or not answer.found or answer.is_guess:
             return None
         words = " ".join(sorted(answer.matched_words))

@@ -29,7 +29,7 @@ _NARROWER_THAN_CLASS = frozenset({
 })  # fmt: skip
 """Words that stand for a class, and say more than its name."""
 _JOINING_WORDS = frozenset({"with", "on"})
-"""As in "person with a dog"."""
+"""Words that join two objects into one description, as in "person with a dog"."""
 
 RankPictures = Callable[[int, float], Awaitable[PictureMatches | None]]
 """Takes the number of results, and the longest wait for missing embeddings in seconds. Returns
@@ -125,7 +125,10 @@ def _joins(query: SearchQuery) -> bool:
 
 
 def _companions(query: SearchQuery) -> frozenset[str]:
-    """The dog of "person with a dog". Each dog is a result, but not each person."""
+    """The labels beside a person in a search such as "person with a dog".
+
+    Each dog is a result of that search, but not each person.
+    """
     has_person = _joins(query) and "person" in query.labels
     return frozenset(query.labels if has_person else ()) - {"person"}
 
@@ -133,7 +136,7 @@ def _companions(query: SearchQuery) -> frozenset[str]:
 def add_picture_matches(
     answer: SearchResult, pictures: PictureMatches, limit: int, kept: Collection[str] = ()
 ) -> SearchResult:
-    """Add the good matches.
+    """Add the events whose pictures match well to the result of a text search.
 
     If pictures decide, drop the objects that only pass the filters, except the `kept` classes.
     """

@@ -1,6 +1,7 @@
 """Incidents, for search and Review: events of one camera less than a minute apart.
 
-Only what moves makes them: a parked thing is alone, and one that has moved counts while it did.
+Only moving objects are grouped. A thing that was always parked is an incident of its own, and one
+that also moved counts only for the time of its move.
 """
 
 from collections.abc import Callable, Iterable, Sequence
@@ -12,9 +13,9 @@ from kilocam.events.types import Event, SearchMatch
 
 QUIET_US = 60_000_000
 STEP_US = 600_000_000
-"""Activity that has lasted this long is cut at each multiple of it on the clock. So the bounds of
-an incident depend only on the events nearby. An event that lasts longer, such as a guard who sits,
-counts only at one moment."""
+"""The length of a step. Activity that has lasted this long is cut into a new incident at each full
+ten minutes of the clock. So the bounds of an incident depend only on the events nearby. An event
+that lasts longer, such as a guard who sits, counts only at one moment."""
 CONTEXT_US = 2 * STEP_US + QUIET_US
 """Events within this time around the start of a step decide the incidents that end in the step."""
 

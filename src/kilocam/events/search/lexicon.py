@@ -20,7 +20,7 @@ from kilocam.events.search.vocabulary import (
 CLASS_GROUPS = {**OBJECT_GROUPS, TEXT: (TEXT,), SPEECH: (SPEECH,), SOUND: (SOUND,)}
 """Classes and groups that a question can name, with their labels."""
 CYCLIST = "cyclist"
-"""Named like a class: bicycles that moved with a person on or beside them."""
+"""A pseudo class for searches: bicycles that moved with a person on or beside them."""
 UNKNOWN_THING = "unknown-thing"
 """The noun of the class `UNKNOWN`, whose name alone is an adjective: "unknown people"."""
 _SYNONYMS = {
@@ -53,7 +53,7 @@ _SPELL_CHECKED = [
 ]
 """Words whose misspellings are recognised; "spraying" is not "saying"."""
 _NOT_CLASSES = ("beard", "coat")
-"""These are not misspellings of "bear" and "cat"."""
+"""Words that must not be taken for misspelt classes, here "bear" and "cat"."""
 
 
 def _forms(verbs: str) -> dict[str, str]:
@@ -118,7 +118,7 @@ LARGE_GARMENTS = word_set("""
     jacket coat shirt t-shirt tshirt hoodie jumper sweater sweatshirt pullover top trousers pants
     jeans shorts dress skirt suit uniform clothes clothing outfit raincoat blouse overalls tracksuit
 """)
-"""Their colour is a main colour of the person; that of a hat is not."""
+"""Garments whose colour is a main colour of the person, unlike that of a hat."""
 GARMENTS = (
     LARGE_GARMENTS
     | CLOTHING_WORDS
@@ -160,7 +160,7 @@ VISIBLE_VERBS = _forms("""
     slipping/slip tripping/trip bending/bend cutting/cut cleaning/clean kicking/kick
     hiding/hide/hid crouching/crouch throwing/throw/threw shovelling/shovel photographing/photograph
 """)
-"""What one picture can show."""
+"""Verbs for actions that a single picture can show."""
 PLACING_VERBS = _forms("""
     leaving/leave/left dropping/drop abandoning/abandon dumping/dump forgetting/forget/forgot
     putting/put
@@ -170,7 +170,7 @@ HANDLING_VERBS = PLACING_VERBS | _forms("""
     delivering/deliver bringing/bring/brought collecting/collect picking/pick swiping/swipe
     emptying/empty/empties/emptied fetching/fetch nicking/nick
 """)
-"""A picture only shows somebody with the thing."""
+"""Verbs for handling a thing. A picture cannot show the action, only somebody with the thing."""
 UNSEEN_VERBS = HANDLING_VERBS | _forms("""
     opening/open closing/close/shut locking/lock unlocking/unlock touching/touch
     breaking/break/broke trying/try/tries/tried tampering/tamper messing/mess damaging/damage
@@ -180,7 +180,7 @@ UNSEEN_VERBS = HANDLING_VERBS | _forms("""
     tailgating/tailgate vandalising/vandalise vandalizing/vandalize paying/pay/paid
     buying/buy/bought looking/look checking/check shoplifting/shoplift feeding/feed/fed
 """)
-"""What no single picture shows."""
+"""Verbs for actions that no single picture can show."""
 UNSEEN_QUALITIES = word_set("""
     unknown unfamiliar unattended stray strange wrong slowly fast repeatedly group two three four
     five
@@ -199,7 +199,7 @@ PRESENCE_VERBS = frozenset(
     landing/land rolling/roll chilling/chill
 """)
 )
-"""They only say that something is there."""
+"""Verbs that only say that something is there, and so do not narrow a search."""
 FILLERS = word_set("""
     am outside outdoors nearby somewhere home lately approximately roughly possibly even too as well
     instances instance detections detection sightings videos recordings images image photos
@@ -218,7 +218,7 @@ _KNOWN = (
     "said",
     "written",
 }
-"""These are not misspelt classes, as "carts" is not "cars"."""
+"""Known words, which are never taken for misspelt classes: "carts" is not "cars"."""
 _IRREGULAR = {
     "people": "person", "children": "child", "thieves": "thief", "knives": "knife", "mice": "mouse",
     "wolves": "wolf", "passersby": "passerby", "passers-by": "passer-by",

@@ -14,7 +14,7 @@ from kilocam.fleet.names.zone_name import ZoneName
 
 
 def merge_zone_names(*lists: Sequence[str]) -> list[str]:
-    """Each pair of name and title once, with all its cameras."""
+    """Merge the zone names of several regions: each name and title once, with all its cameras."""
     merged: dict[tuple[str, str], ZoneName] = {}
     for each in (e if isinstance(e, ZoneName) else ZoneName(e) for e in chain(*lists)):
         known = merged.get(key := (each, each.shown.lower()), ZoneName(each, each.shown))
@@ -23,9 +23,11 @@ def merge_zone_names(*lists: Sequence[str]) -> list[str]:
 
 
 def divide_candidates(starts: Mapping[str, CandidateStarts]) -> dict[str, CandidateLimits]:
-    """The limits of the regions that have ranked events which are not among the newest of all.
+    """Share a search's limit of ranked events among regions, by who has the newest events.
 
-    Without them, old events of a quiet region would displace the results of a busy one.
+    Returns the reduced limits of those regions that have ranked more than their share.
+
+    Without these limits, old events of a quiet region would displace the results of a busy one.
     """
 
     def count(of: Callable[[CandidateStarts], Sequence[int]], most: int) -> Counter[str]:
@@ -42,7 +44,7 @@ def divide_candidates(starts: Mapping[str, CandidateStarts]) -> dict[str, Candid
 
 
 def keep_best_matches(step: SearchStep, found: Iterable[SearchMatch]) -> list[SearchMatch]:
-    """The matches that one database would return for a step."""
+    """Of the matches from all regions, keep those that a single database would have returned."""
 
     def rank(match: SearchMatch) -> float:
         if step.kind != "best" or asks_for_cyclists(step.wanted.labels):
@@ -55,7 +57,11 @@ def keep_best_matches(step: SearchStep, found: Iterable[SearchMatch]) -> list[Se
 
 
 def merge_similar(lists: Iterable[tuple[str, Sequence[SimilarEvent]]]) -> tuple[SimilarEvent, ...]:
-    """Merge lists, each with its model: those of one model by likeness, the models by rank."""
+    """Merge lists of similar events, each given with the model that compared them.
+
+    Lists of one model are merged by similarity. Different models take turns, as their scores cannot
+    be compared.
+    """
     ranked = (
         sorted(chain(*of_model), key=lambda e: (-e.likeness, e.event.id))
         for of_model in group_values(lists).values()
@@ -64,7 +70,7 @@ def merge_similar(lists: Iterable[tuple[str, Sequence[SimilarEvent]]]) -> tuple[
 
 
 def merge_progress(parts: Sequence[EmbeddingProgress]) -> EmbeddingProgress:
-    """Add up the events that were not compared."""
+    """Add up, over regions, the events that a search could not compare for lack of an embedding."""
     return EmbeddingProgress(
         unchecked=sum(each.unchecked for each in parts),
         is_whole=all(each.is_whole for each in parts),

@@ -49,7 +49,7 @@ _MOVES = re.compile(
     rf"{CAMERA_MARK} (?:by|past|into|up|away|through)\b"
     rf"|\b(?:c[ao]mes?|coming|go|goes|went|gone|get|got) {CAMERA_MARK}"
 )
-"""Here these words are about movement: "drive by", "come back"."""
+"""Matches a camera's name where it is really a word of movement: "drive by", "come back"."""
 ANY_TIME_US = 1_700_000_000_000_000
 _SYNONYMS = (
     "door porch doorstep doorway entrance entry entryway stoop doorbell doormat",
@@ -88,7 +88,7 @@ _IsCommon = Callable[[str], bool]
 
 
 class _Kind(IntEnum):
-    """If two things are spelt alike, the one with the lower number is meant."""
+    """What a name in a question refers to. Of two that are spelt alike, the lower number wins."""
 
     NAME = 0
     ID = 1
@@ -107,16 +107,16 @@ class NamedPlaces:
     """The cameras of a question."""
 
     text: str
-    """The question with `CAMERA_MARK` for each name."""
+    """The question, with each camera's or group's name replaced by `CAMERA_MARK`."""
     cameras: tuple[str, ...] = ()
-    """Ids, also of the cameras of groups."""
+    """The ids of the named cameras, and of the cameras in the named groups."""
     groups: tuple[str, ...] = ()
     words: frozenset[str] = frozenset()
     """The words of the names."""
 
 
 def as_named(cameras: Iterable[str | NamedCamera]) -> list[NamedCamera]:
-    """Return cameras of which only the id may be given."""
+    """Turn plain camera ids into `NamedCamera`s, and leave the others as they are."""
     return [NamedCamera(id=each) if isinstance(each, str) else each for each in cameras]
 
 
@@ -279,7 +279,7 @@ def _find_numbered(text: str, cameras: Sequence[NamedCamera]) -> tuple[str, list
 
 
 class AmbiguousPlace(InvalidEventRequest):
-    """The words `typed` fit several `cameras`."""
+    """The error for a place in a question, `typed`, that fits several `cameras`."""
 
     def __init__(self, typed: str, cameras: Sequence[NamedCamera]) -> None:
         super().__init__(f"{typed!r} fits several cameras: name one")

@@ -21,7 +21,8 @@ from kilocam.events.types import Event, EventFilter
 
 ListEvents = Callable[[EventFilter], Awaitable[Sequence[Event]]]
 MIN_WORDS = 3
-"""Of two words, one is too little: the other must then be spelt similarly."""
+"""With at least this number of searched words, one may be missing from a transcript. With fewer, a
+similarly spelt word must take its place."""
 _MIN_SIMILARITY = 0.7
 _MIN_SIMILARITY_IN_SENTENCE = 0.5
 _MAX_WORDS = 40
@@ -38,14 +39,15 @@ class SpokenWords:
     words: Sequence[str]
     phrases: Sequence[str] = ()
     sentence: str = ""
-    """As it was typed. Its small words count too, if a transcript has them in the same order."""
+    """The search as it was typed. Its small words count too, if a transcript has them in the same
+    order."""
     needed: Sequence[str] = ()
     """Words that have a meaning without speech, such as a camera's name. A transcript that lacks
     one must have the sentence, and a similar word: "in the yard" alone is no "car in the yard"."""
 
     @classmethod
     def of_query(cls, query: SearchQuery, sentence: str) -> SpokenWords:
-        """Classes and colours count as the words that were typed."""
+        """The words that a search may expect in speech; classes and colours as they were typed."""
         classes = [e for e in query.class_words if kind_of(e) not in TEXT_AND_AUDIO_CLASSES]
         typed = {COLOUR_NAMES.get(each, each): each for each in _split(sentence)}
         words = [typed.get(each, each) for each in (*classes, *query.words)]
@@ -63,7 +65,7 @@ class SpokenWords:
         return len(missing) + sum(_count_in_phrase(_stems(e), heard) for e in self.phrases)
 
     def is_near(self, text: str) -> bool:
-        """Whether one misheard word at most tells a transcript from what is searched."""
+        """Whether a transcript matches the search, apart from at most one misheard word."""
         if (mistakes := self.count_mistakes(text)) != 1:
             return not mistakes
         wanted, heard = set(_stems(" ".join(self.all))), _stems(text)
@@ -96,7 +98,9 @@ class SpeechMatch:
 async def find_near_speech(
     read: ListEvents, wanted: EventFilter, spoken: SpokenWords, cameras: tuple[str, ...] = ()
 ) -> list[SpeechMatch]:
-    """Exact matches first. The cameras and the time of `wanted` apply.
+    """Find transcripts with the searched words, or all but one; exact matches first.
+
+    The cameras and the time of `wanted` apply.
 
     The name of a place may have been spoken too, at any of `cameras` (empty: all). So may a
     sentence that was translated for the search.
@@ -136,7 +140,7 @@ async def _find(read: ListEvents, wanted: EventFilter, spoken: SpokenWords) -> l
 async def find_said_words(
     read: ListEvents, wanted: EventFilter, words: Sequence[str]
 ) -> dict[str, Event]:
-    """Those words that a transcript has, each with the newest one."""
+    """For each of these words that some transcript contains, the newest such transcript."""
     found: dict[str, Event] = {}
     for _ in range(_MAX_READS):  # a frequent word may fill a page
         rest = [each for each in words if each not in found and _WORD.fullmatch(each)]
@@ -179,7 +183,10 @@ def _resemble(words: set[str], heard: Sequence[str], cutoff: float) -> bool:
 
 
 def _count_in_phrase(phrase: Sequence[str], heard: Sequence[str]) -> int:
-    """A misheard word may be missing, or may have become two: "parcel" and "par sell"."""
+    """Count a phrase's misheard words in a transcript: 0, 1, or 2 for more.
+
+    A misheard word may be missing, or may have become two: "parcel" and "par sell".
+    """
     size = len(phrase)
     if any(heard[at : at + size] == phrase for at in range(len(heard))):
         return 0

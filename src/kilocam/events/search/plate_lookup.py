@@ -11,9 +11,11 @@ from kilocam.events.types import Event, EventFilter, event_from_row
 _SQL = load_event_queries("kilocam.events.search", "plate_lookup.sql")
 
 MAX_EXPANDED_KEYS = 3
-"""For up to so many plates, all near keys are looked up."""
+"""For a search with at most this number of plates, all keys that differ in one character are looked
+up."""
 MAX_COMPARED_PLATES = 10_000
-"""For more, near matches are those of the newest plates that were read."""
+"""For a search with more plates, near matches are sought among this number of the newest plates
+read."""
 
 
 async def fetch_named_events(

@@ -22,10 +22,10 @@ from kilocam.core.types.plates import (
 _MAX_SPELLINGS = 4
 _MAX_NAMES = 3
 _MAX_GROUPS = 6
-"""Words of one plate or name."""
+"""Maximum number of words in one plate or name."""
 _MAX_GROUP_LETTERS = 5
 _BEFORE_PLATE = r"(?:registration|reg|rego|tag|(?<=car )number)(?: number| no)?"
-"""These mean a plate only where one follows."""
+"""Matches words such as "registration", which mean a plate only where one follows."""
 _PLATE = (
     r"(?:(?:(?:licen[cs]e|number|registration|reg) )?plates?(?: numbers?)?"
     rf"|{_BEFORE_PLATE}(?=:? (?:[a-z]{{1,3}}[ -]){{0,2}}[a-z]*\d))"
@@ -57,11 +57,11 @@ class PlateMention:
     before: str
     after: str
     description: str
-    """As in "a vehicle with …"."""
+    """The mention in words, to complete "a vehicle with", such as "the plate AB 123"."""
     plate: str = ""
-    """As it was typed; empty for names and lists."""
+    """The plate as it was typed; empty for names and lists."""
     is_certain: bool = False
-    """The question can mean nothing else."""
+    """Whether the question can mean nothing but this."""
 
     def rest(self, instead: str = "") -> str:
         """The question without the mention and without the words "plate" and "list"."""
@@ -149,7 +149,7 @@ def _of_quoted(text: str, quoted: re.Match[str], known: KnownPlates) -> Iterator
 
 
 def _may_be_plate(text: str) -> bool:
-    """Its only digits may be typed as O and I."""
+    """Whether a text has the length of a plate and a digit, which may be typed as O or I."""
     key = plate_key(text)
     return MIN_READ_LENGTH <= len(key) <= MAX_KEY_LENGTH and not key.isalpha()
 

@@ -64,7 +64,7 @@ _UNKNOWN_THINGS = re.compile(
     r"|(?<!\bdid )(?<!\bhas )(?<!\bhad )\bsomething moved\b|^unknowns?$"
 )
 OBJECT_CLASSES = tuple(OBJECT_GROUPS)
-"""Classes and groups of objects; rules may name only these."""
+"""The classes and groups of objects; drawn rules may name only these."""
 _ANY_PERSON_WORDS = ("somebody", "someone", "anybody", "anyone", "everybody", "everyone", "people")
 _TOPIC = re.compile(
     r"\b(?:about|mention(?:ed|s)?(?! by)) (.+)"
@@ -78,7 +78,8 @@ _EXCLUSION = re.compile(
 _SOUND_MAKER = re.compile(
     r"\b(?:dogs? (?=bark)|cats? (?=meow)|cars? (?=horn))|(?<=barking) dogs?\b"
 )
-"""The event of a sound has no class of its maker."""
+"""Matches the maker of a sound, as in "dog barking". It is dropped, as a sound's event has no such
+class."""
 _ANY_TEXT = frozenset({"something", "anything", "word", "words"})
 _NOUNS = {
     "person": ("person", "people"), "bus": ("bus", "buses"), "sheep": ("sheep", "sheep"),
@@ -103,7 +104,8 @@ _TIME_WORDS = (
     "yesterday", "tonight", "midnight", "morning", "afternoon", "evening", "minute", "tomorrow",
     "monday", "tuesday", "wednesday", "thursday", "saturday", "sunday",
 )  # fmt: skip
-"""Friday and the months are missing: they are short, or similar to other words."""
+"""The words of time whose misspellings are corrected. Friday and the months are left out: they are
+short, or similar to other words."""
 _MIN_CORRECTED_LENGTH = 6
 _MIN_SIMILARITY = 0.82
 _CORRECTED_WORD = re.compile(r"(?<![\w/'-])[a-z0-9]+(?:/o?)?(?![\w/'-])")
@@ -117,7 +119,7 @@ _MARKS = str.maketrans(
 )
 """Apostrophes, quotation marks and dashes of phones and word processors; invisible characters."""
 LONG_EVENT_US = DAY_US
-"""Longer events are searched separately (`search_lasting`)."""
+"""Events longer than this are searched with their own query, `search_lasting`."""
 
 FilterParameters = tuple[list[str] | None, list[str] | None, int | None, int | None]
 
@@ -133,7 +135,7 @@ class QueryContext:
     zone: tzinfo | None = None
     """The time zone of typed times; None: that of `EventQueries`."""
     region_zones: Sequence[tuple[str, str]] = ()
-    """Camera and name of zones that this database lacks."""
+    """The camera and name of each zone that only a region knows."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -148,7 +150,7 @@ class SearchQuery:
     phrases: tuple[Phrase, ...] = ()
     """OCR text or transcripts must contain each phrase."""
     words: tuple[str, ...] = ()
-    """All other words."""
+    """The words for full-text search: all that are no class, camera, zone, time or phrase."""
     class_words: tuple[str, ...] = field(default=(), compare=False)
     """The words that `labels` stand for, as they were written."""
     description: str = field(default="", compare=False)
@@ -178,7 +180,7 @@ class SearchQuery:
         return found[0] if found else ""
 
     def narrow(self, wanted: EventFilter) -> EventFilter | None:
-        """Combine it with `wanted`; None if no event can match both."""
+        """Combine the question's filters with `wanted`; None if no event can match both."""
         given = {x for word in wanted.labels for x in labels_of_class(word)}
         labels = _intersection(given | ({CYCLIST} if "bicycle" in given else set()), self.labels)
         cameras = _intersection(wanted.cameras, self.cameras)
@@ -348,7 +350,7 @@ def name_unknown_things(text: str) -> str:
 
 
 def _description(words: Sequence[str]) -> str:
-    """Drop what is left of "show me … at the gate"; an article at the start stays."""
+    """The words that describe the object: stop words at both ends go, but a leading "a" stays."""
     telling = [n for n, word in enumerate(words) if word not in STOP_WORDS]
     if not telling:
         return ""
@@ -412,7 +414,10 @@ def extract_zones(
 
 
 def _with_cameras(found: Sequence[str], names: Sequence[str]) -> tuple[str, ...]:
-    """Each name once. They have cameras only if a zone that is not meant shares one of them."""
+    """The found zone names, each once.
+
+    They carry their cameras only if a zone that is not meant has the same name.
+    """
     meant = [each for each in found if isinstance(each, ZoneName)]
     titles = {(str(each), each.shown) for each in meant}
     if all((e, e.shown) in titles for e in names if isinstance(e, ZoneName) and e in found):
@@ -425,7 +430,7 @@ def _with_cameras(found: Sequence[str], names: Sequence[str]) -> tuple[str, ...]
 def narrow_to_zones(
     asked: Sequence[str], zones: Sequence[str], cameras: Sequence[NamedCamera]
 ) -> tuple[str, ...] | None:
-    """The cameras of a question with the result of `extract_zones`; None if none has its zones."""
+    """Narrow a question's cameras to those that have its zones; None if none has them."""
     if not (own := {id_ for each in zones if isinstance(each, ZoneName) for id_ in each.cameras}):
         return tuple(asked)
     return tuple(id_ for id_ in asked or [each.id for each in cameras] if id_ in own) or None

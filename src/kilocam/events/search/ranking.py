@@ -29,13 +29,15 @@ _SQL = load_event_queries()
 _SEARCH_SQL = load_event_queries("kilocam.events.search")
 
 CANDIDATES = 2_000
-"""Newest events that pass the filters and contain a word."""
+"""Number of the newest events that are ranked, among those that pass the filters and contain a
+word."""
 CANDIDATES_WITHOUT_WORDS = 500
-"""Newest events that pass the filters and contain no word."""
+"""Number of the newest events that are ranked, among those that pass the filters but contain no
+word."""
 LAST_DAYS_US = 2 * DAY_US
 """These days before the end of the searched time are read first; they answer most questions."""
 _SPARE = 1.1
-"""Slightly more days are read than seem needed, because each query is planned anew."""
+"""Factor by which more days are read than seem needed, because a further query costs a new plan."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -51,7 +53,7 @@ ALL_CANDIDATES = CandidateLimits()
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CandidateStarts:
-    """When the ranked events began."""
+    """The starts of the events that a search ranks, with and without a searched word."""
 
     with_words: Sequence[int] = ()
     others: Sequence[int] = ()

@@ -6,7 +6,10 @@ from kilocam.core.languages import join_all, translate_count
 
 
 def describe_silent_regions(regions: Sequence[str], without_plates: Collection[str] = ()) -> str:
-    """Name them; empty if there is none. Those `without_plates` have answered all else."""
+    """Sentences that name the regions missing from an answer; empty if there is none.
+
+    Those in `without_plates` did answer, but have number plates switched off.
+    """
     silent = [each for each in regions if each not in without_plates]
     others = [each for each in regions if each in without_plates]
     sentences = (

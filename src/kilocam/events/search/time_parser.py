@@ -41,7 +41,7 @@ _DAWN = timedelta(hours=6)
 _YEARS = range(1900, 9999)
 
 _DURATION_MARK, _DAY_MARK, _PART_MARK, _CLOCK_MARK = _MARKS = "\ue000\ue001\ue002\ue003"
-"""Placeholders for parts of the time that were read."""
+"""Placeholders that replace the parts of a time in the question once they are parsed."""
 _ANY_MARK = f"[{_MARKS}]"
 _START, _END = r"(?<![\w-])", r"(?![\w-])"  # "night" in a camera's name `night-yard` is no time
 _DURATION = re.compile(
@@ -71,7 +71,8 @@ _FEAST = re.compile(
     rf"{_START}(?:on |at |(?<=since )|(?=\w+ (?:morning|afternoon|evening|night)))"
     rf"(christmas|xmas|halloween|thanksgiving|easter)(?: sunday)?{_END}"
 )
-"""Without a word of time, these describe things: "a christmas tree"."""
+"""Matches a holiday used as a time. It needs a word such as "on", as in "a christmas tree" it is
+none."""
 WEEKDAYS = [name.lower() for name in calendar.day_name]
 _WEEKDAY = re.compile(rf"{_START}(?:on )?(last )?({'|'.join(WEEKDAYS)})s?{_END}")
 _MONTHS = [name.lower() for name in calendar.month_name]  # January is 1
@@ -109,7 +110,7 @@ _TWO_DAY_RANGE = re.compile(
     rf"(?:yesterday(?: at)? ({CLOCK_PATTERN})|({CLOCK_PATTERN}) yesterday) (?:and|to|until|till) "
     rf"(?:today(?: at)? ({CLOCK_PATTERN}){_END}|({CLOCK_PATTERN}) today{_END})"
 )
-"""The only range that may name two days."""
+"""Matches "between 11 pm yesterday and 1 am today", the only range that may name two days."""
 _HOURS = "|".join(word for word, number in NUMBERS.items() if number <= 12)
 _HOUR_WORD = re.compile(
     rf"{_START}(at|around|about|after|before|by|since|until|till|between|from|and|to) ({_HOURS})"
@@ -127,7 +128,7 @@ TIME_START = re.compile(
     rf"\d|(?:now|noon|midday|midnight|today|tonight|yesterday|this|last|the|{_HOURS}"
     rf"|{MONTH_PATTERN}|{'|'.join([*WEEKDAYS, *PARTS_OF_DAY])})\b"
 )
-"""The first word of a time."""
+"""Matches a word with which a time can begin."""
 _SINCE = re.compile(rf"{_START}since (?:the )?(?={_ANY_MARK})")
 _UNSUPPORTED = re.compile(
     r"\b\d{4}-\d{1,2}-\d{1,2}t\d{1,2}[\d:.]*(?:z|[+-]\d\d:?\d\d)?"
@@ -152,7 +153,8 @@ _MODIFIED_TIME = re.compile(
     rf"(?: (?:the|and|\d+))* {_ANY_MARK}"
     rf"|\b\d{{1,2}}(?:st|nd|rd|th)? (?:and|to|until|till) {_DAY_MARK}"
 )
-"""Before a time, these words ask for another time than that one."""
+"""Matches words such as "before" or "except" that change the meaning of a parsed time; such a
+question is refused."""
 _TIME_PATTERNS = (
     _MODIFIED_TIME, _DURATION, _DAY, _ISO, _DAY_MONTH, _MONTH_DAY, _WEEKDAY, _UNSUPPORTED, _PART,
     _BETWEEN, _RANGE, _CLOCK, _DAYS_AGO, _MOMENT_AGO, _PERIOD_AGO, _WEEKEND, _FEAST,
@@ -370,7 +372,7 @@ def _parse_minutes(preposition: str, times: list[str], part: str) -> tuple[int, 
 
 
 def _parse_day(time_text: _TimeText, today: date) -> tuple[date | None, int]:
-    """Return the day that is named, and how many days earlier the same words name another one."""
+    """Return the named day, and how many days to go back if that time has not begun yet."""
     match = time_text.take(
         _DAY_MARK, _FEAST, _DAYS_AGO, _DAY, _ISO, _DAY_MONTH, _MONTH_DAY, _WEEKDAY
     )

@@ -26,9 +26,10 @@ _SQL = load_queries("kilocam.events.store", "camera_faults.sql")
 
 EXTEND_EVERY_US = 300_000_000
 MAX_EXTENSIONS = 3
-"""Of one call. Each is a message to all outputs, and a thousand cameras may be offline."""
+"""Maximum number of lasting faults whose events one call extends. Each is a message to all outputs,
+and a thousand cameras may be offline."""
 TURN_US = 60_000_000
-"""So long after a command, a camera may still travel and focus."""
+"""A PTZ camera may still be turning and focusing for this time after a command."""
 _CAUSED_BY_TURNS = frozenset({"moved", "covered", "out_of_focus"})
 _CLOCK_VALID_US = HOUR_US
 
@@ -79,16 +80,16 @@ class CameraFaultStore:
         return {row["camera"]: row["clock_offset_us"] for row in rows}
 
     async def usual_rates(self, tenant: str) -> dict[str, Any]:
-        """The JSON of `save_usual_rates` by camera."""
+        """The usual frame and bit rates of each camera, as `save_usual_rates` stored them."""
         return {row["camera"]: row["rates"] for row in await self._run("rates", tenant)}
 
     async def save_usual_rates(self, tenant: str, rates: Mapping[str, object]) -> None:
-        """Save JSON for each watched camera, and forget all other cameras."""
+        """Store the usual rates of each watched camera as JSON, and forget all other cameras."""
         await self._run("put_rates", tenant, dict(rates))
         await self._run("forget_others", tenant, list(rates))
 
     async def usual_views(self, tenant: str, cameras: Sequence[str]) -> dict[str, bytes]:
-        """The results of `save_usual_views`, except those of cameras that were turned since."""
+        """Load what these cameras usually show, except for those that were turned since."""
         with suppress(EventsNotFound):  # the tenant was deleted
             turned_us = _by_camera(await self._run("turns", tenant, cameras))
             return {
@@ -110,7 +111,10 @@ class CameraFaultStore:
 async def save_lasting_faults(
     transaction: Transaction, tenant: str, lasting: Sequence[CameraFault], ended: Collection[str]
 ) -> None:
-    """Update the list of lasting faults, all of a site or none; `ended` are ids of events."""
+    """Store the faults that still last, and remove those whose event ids are in `ended`.
+
+    Either all of `lasting` come from a site, or none.
+    """
     if ended:
         await transaction.execute(_SQL["drop"], tenant, list(ended))
     rows = {(f.camera, f.label): (f.event, f.start_us, f.end_us, f.text) for f in lasting}

@@ -22,16 +22,18 @@ from kilocam.events.types import ChangeCursor, Event
 _log = logging.getLogger(__name__)
 
 MAX_KEPT_CHANGES = 1_000
-"""Changes of one tenant that are held in memory."""
+"""Maximum number of recent changes of one tenant that are held in memory."""
 BATCH = 200
 POLL_S = 1.0
 """Poll interval without notifications."""
 MIN_READ_INTERVAL_S = 0.2
-"""Least mean time between two reads, so that many changes cost few queries ..."""
+"""Minimum mean time between two reads of the database, so that many changes cost few queries."""
 _BURST_READS = 4
-"""... and the reads that may come sooner, so that a few changes do not wait."""
+"""Number of reads that may come sooner than `MIN_READ_INTERVAL_S`, so that a few changes do not
+wait."""
 IDLE_READER_S = 30.0
-"""A reader without listeners runs this much longer, so that a reloaded page finds it."""
+"""A tenant's reader goes on for this time after its last listener left, so that a reloaded page
+still finds it."""
 _FIRST_RETRY_S, _LONGEST_RETRY_S = 2.0, 4.0
 
 ChangeNotifications = Callable[[str], AsyncGenerator[object]]
@@ -48,7 +50,7 @@ class _Channel:
     listeners: int = 0
     idle_since: float = 0.0
     news: asyncio.Event = field(default_factory=asyncio.Event)
-    """Set, and replaced by a new one, when changes were added."""
+    """Set when changes were added, and then replaced by a new `asyncio.Event` for the next ones."""
 
     def add(self, more: tuple[Event, ...]) -> None:
         self.changes.extend(more)

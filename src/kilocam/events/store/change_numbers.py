@@ -16,9 +16,9 @@ _log = logging.getLogger(__name__)
 
 
 async def follow_failovers(control: ControlDatabase) -> None:
-    """Notice a promoted standby within a second, until cancelled.
+    """Keep change numbers increasing after a database failover; checks each second until cancelled.
 
-    It uses the numbers of transactions again that it had not received.
+    A promoted standby reuses the numbers of the transactions that it had not received.
     """
     retry = RetryDelay(_log, "watching for a database failover", first_s=1, longest_s=1)
     await retry.repeat(lambda: continue_change_numbers(control), every_s=1)

@@ -1,4 +1,4 @@
-"""The checkpoints of enrichments, and the stored analysis from which their work is made up."""
+"""Stores how far each enrichment has come, and loads the analysis on which it must catch up."""
 
 import json
 from collections import defaultdict
@@ -36,22 +36,27 @@ _SQL = load_event_queries("kilocam.events.store", "enrichment_progress.sql")
 _EVENT_SQL = load_event_queries()
 
 MAX_ROWS = 2_000
-"""Windows, and contributions, that are loaded for one tenant and partition: the newest."""
+"""Maximum number of windows, and of contributions, loaded for one tenant and partition. The newest
+are loaded."""
 _VERSION = "enrichments"
-"""In the table of checkpoints, in place of the version of a pipeline."""
+"""Marks the enrichments' rows in the table `checkpoint`, in the column for a pipeline's version."""
 _BACKFILLED = "backfilled"
-"""The same for a tenant's row with the ranges in which back-fill has last found objects."""
+"""Marks a tenant's row in the table `checkpoint` that lists the ranges in which back-fill last
+found objects."""
 _MAX_RANGES = 100
 
 
 class EnrichmentProgress:
-    """Every call may raise `DatabaseError` and can be repeated."""
+    """Stores the checkpoints of enrichments.
+
+    Calls may raise `DatabaseError` and can be repeated.
+    """
 
     def __init__(self, database: TenantDatabase) -> None:
         self._database = database
 
     async def save(self, checkpoints: Mapping[int, Mapping[str, int]]) -> None:
-        """Save the times of the enrichments by partition, in one statement."""
+        """Save, for each partition, the time up to which each enrichment has done its work."""
         texts = {partition: json.dumps(each) for partition, each in checkpoints.items() if each}
         async with self._database.for_tenant(SYSTEM) as transaction:
             await transaction.execute(
@@ -74,9 +79,10 @@ class EnrichmentProgress:
     async def load_analysis(
         self, partition: int, looked_us: int, before_us: int, away: dict[str, int] | None = None
     ) -> list[StoredAnalysis]:
-        """What was analysed since `looked_us`, of the hour of footage that ends at `before_us`.
+        """Load the results analysed since `looked_us`, for the hour of footage before `before_us`.
 
-        `away` has an earlier time for each tenant that has not answered before; it is updated.
+        `away` maps each tenant whose database did not answer to the time from which it must still
+        be loaded. This call updates it.
         """
         away = {} if away is None else away
         whole, cameras = whole_partition(partition), list[StoredAnalysis]()
@@ -104,7 +110,10 @@ class EnrichmentProgress:
 
 
 async def note_backfilled(transaction: Transaction, done: BackfillRange, now_us: int) -> None:
-    """Note a range whose objects are about to get enrichments; the caller holds its partition."""
+    """Record a back-filled range whose objects still need enrichments.
+
+    The caller holds the lock of the camera's partition.
+    """
     tenant, partition = done.key.tenant, done.key.partition
     known = await _load_ranges(transaction, tenant, partition)
     ranges = [(done.key.camera, done.start_us, done.end_us, now_us), *known][:_MAX_RANGES]
@@ -116,7 +125,7 @@ async def note_backfilled(transaction: Transaction, done: BackfillRange, now_us:
 async def _load_ranges(
     transaction: Transaction, tenant: str, partition: int
 ) -> list[tuple[str, int, int, int]]:
-    """Camera, start, end, and when it was stored; the newest first."""
+    """The recently back-filled ranges, newest first: camera, start, end, and when it was stored."""
     rows = await transaction.fetch(_EVENT_SQL["checkpoint"], tenant, [partition], _BACKFILLED)
     return [each for row in rows for each in json.loads(row["position"])]
 

@@ -155,7 +155,7 @@ class EnrichmentStore:
         return bool(ours)
 
     async def save_silence(self, silences: Sequence[tuple[CameraKey, int, int]]) -> None:
-        """Move ranges (camera, start, end) forward without a transcript.
+        """Advance the progress of audio ranges (camera, start, end) in which nothing was heard.
 
         Uses one transaction per tenant.
         """
@@ -222,7 +222,7 @@ class EnrichmentStore:
         return CaptionReservation.GIVEN if count is not None else CaptionReservation.SPENT
 
     async def release_caption(self, tenant: str, day: date) -> None:
-        """Return a reservation whose caption was not made."""
+        """Give a reserved caption back to the day's budget, because it was not made."""
         async with storage_transaction(self._database, tenant) as transaction:
             await transaction.execute(_SQL["release_caption"], tenant, day)
 
@@ -296,6 +296,9 @@ class EnrichmentStore:
 
 
 class SoundStore(EnrichmentStore):
-    """Its audio ranges are those of sound recognition, which does not wait for speech."""
+    """Stores recognised sounds.
+
+    It keeps its own audio progress, so sounds do not wait for speech.
+    """
 
     _audio_sql = _audio_queries("sound_progress", keeps_first=True)

@@ -1,8 +1,8 @@
 """Counts events by camera, class and time, from sums where a day has them.
 
-Control sums up a tenant's busy day after its end, by quarters of an hour, which fit all time zones.
-From then on, triggers on `event` keep these sums exact. Other days, and quarters that a bound
-divides, are counted from their events.
+After a tenant's busy day has ended, the control process stores sums for each quarter of an hour,
+which fits all time zones. From then on, triggers on `event` keep these sums exact. Other days, and
+quarters that are only partly in a counted interval, are counted from their events.
 """
 
 import asyncio
@@ -31,7 +31,7 @@ MIN_SUMMED_EVENTS = 1_000
 """Minimum number of events of one tenant and day for sums. Fewer are counted in a millisecond."""
 _QUARTER_US = 15 * MINUTE_US
 PartCounts = dict[tuple[str, str], dict[int, int]]
-"""By camera and class, and by the index of the time after which the events began."""
+"""Event counts by camera and class, and then by the index of the interval in which they began."""
 
 
 async def load_event_counts(
@@ -42,10 +42,10 @@ async def load_event_counts(
     *,
     without: Sequence[str],
 ) -> PartCounts:
-    """Count the events of some cameras, classes and zones that began between these times.
+    """Count events by camera and class, for each interval between two successive `bounds`.
 
-    Of the people that a camera and Kilocam found, the greater number counts. The classes `without`
-    are left out.
+    If both a camera's own detector and Kilocam found a class, the greater of the two counts is
+    used. The classes in `without` are left out.
     """
     import numpy as np  # control only sums up, and saves its memory
 
@@ -71,7 +71,11 @@ async def load_event_counts(
 
 
 def _add_up(rows: Iterable[Row], place_parts: NDArray[np.int64], part_count: int) -> PartCounts:
-    """`place_parts` has the part of each place of the rows, or `part_count` to leave it out."""
+    """Add up the packed counts in the rows for each camera, class and interval.
+
+    Rows count by place, which is an interval or a quarter of an hour. `place_parts` maps each place
+    to its interval, or to `part_count` to leave it out.
+    """
     import numpy as np
 
     groups = group_values(((row["camera"], row["class"]), row) for row in rows)
@@ -90,7 +94,10 @@ def _add_up(rows: Iterable[Row], place_parts: NDArray[np.int64], part_count: int
 async def sum_up_day(
     control: ControlDatabase, location: SchemaLocation, session: Transaction, day_us: int
 ) -> AsyncIterator[None]:
-    """Add the missing sums of a day. Yields after each camera, for which the day's writers wait."""
+    """Store the missing sums of a day, one camera at a time, and yield after each.
+
+    Writers of that day's events wait while a camera is summed up.
+    """
 
     async def change(tenant: str, queries: Sequence[str], *more: str) -> bool:
         async with control.all_tenants(location) as transaction:

@@ -23,11 +23,11 @@ _SQL = load_event_queries("kilocam.events.store", "expired_enrichments.sql")
 _EVENT_SQL = load_event_queries()
 
 _RECENT_US = HOUR_US
-"""A usual pass reads only what began at most this long before the end of the retention."""
+"""An ordinary pass reads only the rows that began within this time before the retention limit."""
 _SWEEP_EVERY_US = 6 * HOUR_US
-"""A sweep reads all days: for signs that stayed longer, and for footage that came late."""
+"""At this interval a pass reads all stored days, to find long-lasting texts and late footage."""
 _CAMERAS_AT_ONCE = 20
-"""A long transaction would delay live events."""
+"""Number of cameras per transaction, because a long transaction would delay live events."""
 _OF_PICTURES = (
     "delete_captions",
     "delete_plates",
@@ -44,18 +44,18 @@ _QUERIES = {
     TEXT: _OF_PICTURES,
     _ALL: ("delete_repeats", "delete_rule_hits", "delete_windows", "delete_sums"),
 }
-"""What is deleted with the events of a class."""
+"""For each class whose events expire, the further queries that delete what goes with them."""
 
 
 class _Expiry(NamedTuple):
-    """Of what, and after which time."""
+    """A class of events (empty for all), and the age at which they are deleted."""
 
     label: str
     age_us: int
 
 
 class EnrichmentExpiry:
-    """Call `run_once` every minute."""
+    """Deletes the enrichments whose camera's retention has ended. Call `run_once` every minute."""
 
     def __init__(self, control: ControlDatabase) -> None:
         self._control = control
@@ -96,14 +96,14 @@ class EnrichmentExpiry:
         self._swept_us = swept_us
 
     async def _recent(self, location: SchemaLocation, before_us: int) -> list[tuple[int, int]]:
-        """The times of the footage that was recorded or imported shortly before a time."""
+        """The ranges of an ordinary pass: the hour before `before_us`, and imports made then."""
         recent = before_us - _RECENT_US, before_us
         async with self._control.all_tenants(location) as transaction:
             rows = await transaction.fetch(_SQL["expired_imports"], *recent)
         return [recent, *((row["start_us"], min(row["end_us"], before_us)) for row in rows)]
 
     async def _days(self, location: SchemaLocation, before_us: int) -> list[tuple[int, int]]:
-        """The stored days, as far as they are before a time."""
+        """The ranges of a full pass: each stored day, as far as it lies before `before_us`."""
         after = day_of(before_us + DAY_US).date().isoformat()
         async with self._control.all_tenants(location) as transaction:
             rows = await transaction.fetch(_EVENT_SQL["old_days"], ["event"], after)

@@ -1,7 +1,7 @@
-"""Stores whose face the event of a person shows, and takes a removed person from all events.
+"""Stores whose face a person's event shows, and removes a deleted person from all events.
 
-Whoever saves the id of a person holds that person first, and then the camera's partition. A removal
-locks in the same order. So it either finds the event, or the id is not saved.
+Code that saves a person's id first locks that person's row, and then the camera's partition. A
+removal locks in the same order. So it either finds the event, or the id is not saved.
 """
 
 from collections.abc import Collection, Sequence
@@ -24,13 +24,14 @@ from kilocam.fleet.names.known_names import PERSON_KIND
 _SQL = load_event_queries("kilocam.events.store", "faces.sql")
 _EVENT_SQL = load_event_queries()
 _ORDER = ("", FACE_NOT_SEEN, FACE_STRANGER, FACE_KNOWN)
-"""Analysis replaces a face only by a later one of these."""
+"""The values of `face`, from least to most informative. Analysis only replaces one by a later
+one."""
 _EVENTS_AT_ONCE = 200
-"""A long transaction would delay live events."""
+"""Number of events per transaction, because a long transaction would delay live events."""
 
 
 class EventFaceStore:
-    """Every call can be repeated."""
+    """Reads and stores the face of a person's event. Every call can be repeated."""
 
     def __init__(self, database: TenantDatabase) -> None:
         self._database = database
@@ -58,7 +59,8 @@ class EventFaceStore:
     ) -> bool:
         """Save what analysis has found and where, and publish the change; raises as `load_face`.
 
-        Returns False if the event or the person is gone, or the event has as much already.
+        Returns False if the event or the person is gone, or the event already has an equal or
+        better result.
         """
         async with storage_transaction(self._database, key.tenant) as transaction:
             return await _save(
@@ -79,13 +81,13 @@ class EventFaceStore:
             )
 
     async def name_event(self, key: CameraKey, event_id: str, person_id: str) -> None:
-        """Save whom a user has recognised, if anybody. That is no news for alerts and outputs."""
+        """Save the person that a user has named, or none. This causes no notification or output."""
         face = FACE_KNOWN if person_id else FACE_NOT_SEEN
         async with event_transaction(self._database, key.tenant) as transaction:
             await _save(transaction, key, event_id, face, person_id, is_news=False)
 
     async def clear_most(self, tenant: str, person_id: str) -> None:
-        """Take a person from events in short transactions; `clear_person` then has little to do."""
+        """Remove a person from events in short batches, so that `clear_person` has little left."""
         count = _EVENTS_AT_ONCE
         while count == _EVENTS_AT_ONCE:
             async with event_transaction(self._database, tenant) as transaction:
@@ -93,7 +95,7 @@ class EventFaceStore:
 
 
 async def hold_people(transaction: Transaction, tenant: str, ids: Collection[str]) -> set[str]:
-    """Those of some people who are enrolled; they stay so until the transaction ends."""
+    """Return which of these people are enrolled, and lock them until the transaction ends."""
     if not (wanted := [each for each in ids if each]):
         return set()
     rows = await transaction.fetch(_SQL["hold_people"], tenant, PERSON_KIND, wanted)
@@ -103,7 +105,7 @@ async def hold_people(transaction: Transaction, tenant: str, ids: Collection[str
 async def clear_person(
     transaction: Transaction, tenant: str, person_id: str, limit: int | None = None
 ) -> int:
-    """Take the face from the newest events of a person, and return their number."""
+    """Remove a person's face from their newest `limit` events, or all; return their number."""
     if rows := await transaction.fetch(_SQL["events_of_person"], tenant, person_id, limit):
         partitions = sorted({CameraKey(tenant, row["camera"]).partition for row in rows})
         await transaction.execute(_EVENT_SQL["hold"], tenant, partitions)
@@ -123,7 +125,10 @@ async def _save(
     boxes: Sequence[Box] = (),
     named: str | None = None,
 ) -> bool:
-    """With `named`, it replaces only the name of that person, against the order of faces."""
+    """Store an event's face, and return whether it changed.
+
+    With `named`, only that person's name is replaced, even by a less informative result.
+    """
     if face == FACE_KNOWN and not await hold_people(transaction, key.tenant, [person_id]):
         return False
     await transaction.execute(_EVENT_SQL["hold"], key.tenant, [key.partition])

@@ -1,4 +1,4 @@
-"""Stores the events of lasting changes: the states of taught boxes, and parcels."""
+"""Stores the events of lasting changes in the scene: states of state boxes, and parcels."""
 
 from collections.abc import Sequence
 
@@ -14,7 +14,8 @@ from kilocam.events.transactions import locked_storage_transaction, storage_tran
 _SQL = load_event_queries()
 _OWN_SQL = load_event_queries("kilocam.events.store", "lasting_events.sql")
 _SHIFT_US = 950
-"""A window replaces the detections with its start. The strong look uses the 900 µs after it."""
+"""These contributions are stored this much later than their time, so that nothing replaces them. A
+window replaces the detections at its own start, and the second detector uses the next 900 µs."""
 _SAME_PLACE = 0.5
 
 
@@ -24,7 +25,7 @@ async def put_lasting_contributions(
     contributions: Sequence[Contribution],
     kind: ContributionKind = ContributionKind.STATE,
 ) -> None:
-    """Add contributions under the camera's lock; each replaces its event's one of that time."""
+    """Add contributions under the camera's lock, replacing their events' ones of the same time."""
     await transaction.execute(_SQL["hold"], key.tenant, [key.partition])
     added = [(_window_of(key, each), each) for each in contributions]
     rows = [(*key, window.start_us, each.event_id) for window, each in added]
@@ -45,7 +46,7 @@ class ParcelStore:
         self._rules_of = rules_of
 
     async def add(self, key: CameraKey, parcel: Contribution, before_us: int) -> bool:
-        """Store the event of a change since `before_us`; False if that change has one already.
+        """Store a delivered or taken parcel; False if an event since `before_us` has it already.
 
         Another analyst sees the same change in other pictures, so place and time are compared.
         Changes are judged in order, so any later event of that state and place counts.
@@ -65,7 +66,7 @@ class ParcelStore:
         return True
 
     async def replace(self, key: CameraKey, parcel: Contribution) -> None:
-        """Store an event of `add` again, with another person; raises as `add`."""
+        """Store a parcel's event again, with another `person_event`. Raises the same as `add`."""
         async with storage_transaction(self._database, key.tenant) as transaction:
             await put_lasting_contributions(transaction, key, [parcel], ContributionKind.DETECTION)
 

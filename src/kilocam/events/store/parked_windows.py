@@ -1,4 +1,4 @@
-"""Keeps the skipped windows of a tenant in the home shard while its own is away.
+"""Parks a tenant's skipped windows in the home shard while the tenant's own shard is down.
 
 So they neither fill the analyst's memory nor hold back the checkpoint that tenants share.
 """
@@ -19,7 +19,7 @@ _LAST_ID = UUID("f" * 32)
 async def park_windows(
     database: TenantDatabase, tenant: str, skipped: Sequence[SkippedWindow]
 ) -> None:
-    """Keep windows of one tenant; raises `DatabaseError`."""
+    """Store a tenant's skipped windows in the home shard for later; raises `DatabaseError`."""
     values = [
         (
             each.window.camera,
@@ -40,7 +40,7 @@ async def deliver_parked_windows(
     database: TenantDatabase,
     skip: Callable[[Sequence[SkippedWindow]], Awaitable[Sequence[SkippedWindow]]],
 ) -> None:
-    """Pass them to `WindowWriter.skip`, which counts each once, and delete the stored ones."""
+    """Pass parked windows to `skip`, which counts each once, and delete those that it stored."""
     after = "", _LAST_ID
     while True:
         async with database.for_tenant(SYSTEM) as transaction:

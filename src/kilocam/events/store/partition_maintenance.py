@@ -49,20 +49,22 @@ MIN_COPIED_VECTORS = 5_000
 MIN_INDEXED_EVENTS = 50_000
 """Minimum number of events of a day for the index by camera and class."""
 _MAX_COPIED_DIMENSIONS = 1_024
-"""An entry of a B-tree has 2704 bytes at most, and a dimension takes two."""
+"""Longer vectors get no index by class: a B-tree entry has at most 2704 bytes, and a dimension
+takes two."""
 _MAX_ISOLATED_SHARE = 0.02
-"""Each search compares the isolated vectors one by one."""
+"""At most this share of an index's vectors is marked as unreachable, because each search compares
+the marked ones one by one."""
 _SAME_DISTANCE = 1e-4
 _WRITE_GRACE_US = 2 * HOUR_US
-"""Windows are still written for an hour after the day has ended."""
+"""A day is maintained this long after its end, as its windows are still written for an hour."""
 _VACUUMED_TABLES = ("event", "contribution", "window_count", "likeness")
 _STATEMENT_S = 3_600.0
 _LOCK = 0x6B_63_76_78  # "kcvx"
 _MEMORY = "128MB"
-"""For an index build; larger builds take longer."""
+"""The memory that Postgres may use to build an index; builds that need more take longer."""
 _LONGEST_PAUSE_S = 60.0
 REBUILD_AFTER_US = 6 * HOUR_US
-"""A build that fails may have taken an hour, so it is not repeated at each run."""
+"""A failed index build is repeated after this time, not at each run: it may have taken an hour."""
 _DIMENSIONS_MOST = 4_000
 """The limit of pgvector for indexed halfvec columns."""
 
@@ -76,7 +78,7 @@ class PartitionMaintenance:
         self._due_us: dict[tuple[SchemaLocation, object, date], float] = {}
         """When each maintained day is due again; never, unless a build has failed."""
         self._build_error = ""
-        """Of the day that is being maintained."""
+        """The error of a failed build for the day that is being maintained; empty without one."""
 
     async def run(self, now_us: int, since_us: int) -> int:
         """Maintain the past days between two times; returns the number of new vector indexes.
@@ -174,7 +176,10 @@ class PartitionMaintenance:
         return await self._build(session, name, statement)
 
     async def _mark_isolated(self, session: Transaction, day: date, group: Row) -> None:
-        """Search for each vector of an index; the index's comment tells how many it had then."""
+        """Mark the vectors that their own index cannot find, by searching for each.
+
+        The index's comment stores how many vectors were checked, so the work is not repeated.
+        """
         owner, count = (group["tenant"], group["model"]), group["vectors"]
         name, started = index_name(day, *owner), time.monotonic()
         checked_count = await session.fetchval(_SQL["checked_vectors"], name)

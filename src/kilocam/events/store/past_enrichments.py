@@ -20,19 +20,23 @@ from kilocam.events.transactions import locked_storage_transaction
 _SQL = load_event_queries("kilocam.events.store", "past_enrichments.sql")
 _PAGE = 100
 MAX_PARTS = 300
-"""Of a longer event, the first ten minutes and the best pictures are used."""
+"""Maximum number of an event's first contributions to load, about ten minutes. Those with its best
+pictures are loaded too."""
 _SEAM_US = SECOND_US
-"""The longest pause between two parts of a sentence."""
+"""The longest pause between two transcripts that are joined into one sentence."""
 
 
 class PastEnrichmentStore:
-    """Every call may raise `DatabaseError`."""
+    """Loads stored events and texts to enrich past footage. Calls may raise `DatabaseError`."""
 
     def __init__(self, database: TenantDatabase) -> None:
         self._database = database
 
     async def events(self, key: CameraKey, whole: Span, part: Span) -> AsyncIterator[StoredEvent]:
-        """The objects of a recording that show first in a part of it, each with its best window."""
+        """Yield the object events that first appear in `part` of the recording `whole`.
+
+        Each comes with the window of its best picture.
+        """
         is_first = part.start_us == whole.start_us
         after = part.start_us - DAY_US * is_first, str(UUID(int=0))
         wanted = part.end_us, part.start_us, _PAGE, [*SEEN_LABELS]
@@ -47,9 +51,10 @@ class PastEnrichmentStore:
     async def load_texts(
         self, key: CameraKey, from_us: int, to_us: int, limit: int
     ) -> list[Contribution]:
-        """Imported texts as they were at `to_us`, so a repeated step does not find its own.
+        """Load the OCR texts of imported footage as they were at `to_us`.
 
-        They are those since the last gap, so that each of two separate films has its events.
+        Later ones are left out, so a repeated step does not find its own results. So are those
+        before the last gap, so that separate films get separate events.
         """
         since_us = to_us
         for span in reversed(await ImportedRanges(self._database).spans(key, from_us, to_us)):
@@ -68,7 +73,7 @@ class PastEnrichmentStore:
 
 
 class PastAudioStore(EnrichmentStore):
-    """Stores speech and sounds without a position: what is stored for their time stays.
+    """Stores speech and sounds of imported footage. It keeps no progress, and replaces nothing.
 
     A sound continues the event of an equal one that is at most `max_pause_us` away. A sentence
     that goes on in the footage of another import is joined with its other part.
@@ -123,7 +128,7 @@ class PastAudioStore(EnrichmentStore):
 
 
 def _join_speech(new: Contribution, stored: Row) -> Contribution | None:
-    """One sentence of both, with the stored id; None if they do not belong together."""
+    """Join a new transcript with a stored one, under the stored id; None if they do not belong."""
     times_us = min(new.first_us, stored["first_us"]), max(new.last_us, stored["last_us"])
     is_short = times_us[1] - times_us[0] < MINUTE_US - 2 * _SEAM_US
     if not (stored["is_imported"] and is_short and bool(new.text) == bool(stored["text"])):
@@ -139,7 +144,10 @@ def _join_speech(new: Contribution, stored: Row) -> Contribution | None:
 
 
 def _is_same(new: Contribution, stored: Row) -> bool:
-    """Whether they begin together, or the stored one has the middle of the new one."""
+    """Whether a new sound or transcript repeats a stored one.
+
+    It does if both begin together, or if the middle of the new one lies within the stored one.
+    """
     middle_us = (new.first_us + new.last_us) // 2
     is_inside = stored["first_us"] < middle_us < stored["last_us"]
     return bool(is_inside or stored["start_us"] == new.first_us)

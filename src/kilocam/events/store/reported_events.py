@@ -35,12 +35,14 @@ _OWN_SQL = load_queries("kilocam.events.store", "reported_events.sql")
 
 MAX_TEXT_LENGTH = 200
 RESUME_US = 60_000_000
-"""An event that was stored up to this long before a resumed one is the same: a restart takes some
+"""A resumed event continues a stored one that ended at most this long before. A restart takes some
 seconds, and the stored end of a growing event is up to 20 s behind."""
 _PART_US = 60_000_000
-"""Retention finds a contribution only within 90 s of its start, so a long event needs several."""
+"""A long event is stored as contributions of this length, because retention finds a contribution
+only within 90 s of its start."""
 _MAX_PARTS = 60
-"""An input that stays closed for days keeps only its first hour as event footage."""
+"""Maximum number of contributions of one event. So of an input that stays closed for days,
+retention treats only the first hour as footage of an event."""
 _KINDS = {each: ContributionKind(each) for each in EventSource if each is not EventSource.ANALYSIS}
 
 
@@ -95,7 +97,7 @@ class ReportedEventStore:
 async def save_reported_events(
     transaction: Transaction, tenant: str, events: Sequence[ReportedEvent]
 ) -> None:
-    """Store events in a transaction that holds the partitions of their cameras."""
+    """Store reported events. The transaction must hold the locks of their cameras' partitions."""
     news = await _news(transaction, tenant, events)
     if not news:
         return
@@ -110,7 +112,7 @@ async def save_reported_events(
 
 
 async def stored_event_ids(transaction: Transaction, tenant: str, ids: Sequence[str]) -> set[str]:
-    """Those of some reported events that exist."""
+    """Which of these ids of reported events are stored."""
     if not ids:
         return set()
     rows = await transaction.fetch(_OWN_SQL["states"], tenant, ids, earliest_row_us(ids))
@@ -118,7 +120,7 @@ async def stored_event_ids(transaction: Transaction, tenant: str, ids: Sequence[
 
 
 async def _continued(transaction: Transaction, event: ReportedEvent) -> ReportedEvent:
-    """A resumed event as a state of the event that it continues, if there is one."""
+    """Give a resumed event the start and id of the stored event that it continues, if any."""
     at_us = event.start_us
     rows = await transaction.fetch(
         _OWN_SQL["recent_events"],

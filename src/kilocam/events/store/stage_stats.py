@@ -16,12 +16,12 @@ GATE, AUDIT = "gate", "audit"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MissRate:
-    """The share of quiet windows in which the detector finds a moving object."""
+    """How often the activity check is wrong: moving objects in windows that it called quiet."""
 
     audited: int
-    """Quiet windows that were analysed anyway."""
+    """Number of quiet windows that were analysed anyway, as a sample."""
     moving: int
-    """Audited windows with a moving object."""
+    """Number of audited windows with a moving object."""
 
     @property
     def bounds(self) -> tuple[float, float]:

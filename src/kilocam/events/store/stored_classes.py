@@ -11,7 +11,7 @@ MAX_CLASSES = 200
 
 
 class StoredClasses:
-    """Raises `EventsUnavailable` if the database cannot be reached."""
+    """Finds which classes have stored events; raises `EventsUnavailable` without the database."""
 
     def __init__(self, database: TenantDatabase) -> None:
         self._database = database

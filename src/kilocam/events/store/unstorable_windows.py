@@ -16,13 +16,15 @@ from kilocam.events.partitions import day_of, request_partitions
 
 _MAX_FAILED_WINDOWS = 10_000
 _MAX_WAIT_US = 60_000_000
-"""A camera may be added moments before its tenant has a schema; partitions take seconds."""
+"""How long a window is retried before it is refused. A camera may be added moments before its
+tenant has a schema, and partitions take seconds to create."""
 _MAX_AWAY_US = 300_000_000
-"""Windows that wait for a shard hold back the checkpoint, which all tenants share."""
+"""How long windows wait for a shard that is down. They hold back the checkpoint, which all tenants
+share."""
 
 
 class UnstorableWindows:
-    """Remembers what is missing, and since when."""
+    """Decides whether an unstorable window is retried, by how long the cause has lasted."""
 
     def __init__(self, database: TenantDatabase, clock: Clock) -> None:
         self._database = database
@@ -43,7 +45,7 @@ class UnstorableWindows:
             self._failed_windows.pop(window, None)
 
     def tenant_missing(self, tenant: str) -> None:
-        """Return if the tenant has been missing for a minute, and so is deleted.
+        """Handle a write for an unknown tenant. After a minute it counts as deleted: this returns.
 
         The time counts from the first window that failed, not from the windows' own time. The
         recorder may still record a deleted tenant's camera, and analysis may be late.
@@ -57,7 +59,7 @@ class UnstorableWindows:
             raise ResultDeferred(f"tenant {tenant!r} does not exist yet, or was deleted")
 
     def tenant_away(self, tenant: str, error: DatabaseError) -> ResultDeferred | ResultAway:
-        """The error for a window whose shard is away: it waits in the first five minutes."""
+        """The error for a window whose shard is down: retry for five minutes, then skip it."""
         now_us = self._clock.monotonic_us()
         waits = now_us - self._away.setdefault(tenant, now_us) < _MAX_AWAY_US
         return ResultDeferred(str(error)) if waits else ResultAway(str(error))

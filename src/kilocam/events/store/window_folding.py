@@ -1,4 +1,4 @@
-"""Folds the windows of closed days from `window_state` into the packed `window_state_folded`.
+"""Packs ("folds") the windows of past days from `window_state` into `window_state_folded`.
 
 A folded window keeps its times, its outcome, the counts of its stages, and whether the picture
 changed. It loses its place in the queue, the time of its analysis and the box of the change.
@@ -91,7 +91,10 @@ async def _free_space(control: ControlDatabase, location: SchemaLocation, table:
 async def unfold_windows(
     transaction: Transaction, tenant: str, offered: Sequence[OfferedWindow]
 ) -> None:
-    """Move those of some windows back that are folded; the caller holds their partitions' locks."""
+    """Move these windows back to `window_state` if they are folded, so they can be rewritten.
+
+    The caller holds the locks of their partitions.
+    """
     starts = [each.window.start_us for each in offered]
     if await transaction.fetchval(_SQL["has_folds"], tenant, min(starts), max(starts)):
         cameras = [each.window.camera for each in offered]

@@ -1,4 +1,4 @@
-"""Saves windows of one tenant with their pictures, but no objects, in the caller's transaction."""
+"""Saves the rows of one tenant's windows and their pictures; `contributions.py` saves objects."""
 
 from collections.abc import Sequence
 
@@ -11,13 +11,14 @@ from kilocam.events.window_pictures import save_pictures
 _SQL = load_event_queries()
 
 SavedWindow = tuple[WindowResult, Sequence[str]]
-"""A result, and the ids of the events that have lost an earlier contribution of its window."""
+"""A saved window's result, and the ids of the events whose earlier contributions from it were
+deleted."""
 
 
 async def save_new_windows(
     transaction: Transaction, results: Sequence[WindowResult]
 ) -> tuple[list[WindowResult], list[WindowResult]]:
-    """Save new windows; returns these, and the known ones, which stay unchanged."""
+    """Save the windows that are not stored yet; return those, and the ones stored before."""
     rows = await transaction.fetch(
         _SQL["put_analysed_windows"],
         *_columns(results),
@@ -35,7 +36,7 @@ async def save_new_windows(
 
 
 async def save_skipped_windows(transaction: Transaction, skipped: Sequence[SkippedWindow]) -> None:
-    """Save new windows; known ones stay unchanged."""
+    """Save skipped windows with their reason; those that are stored already stay unchanged."""
     reasons = text_array([each.reason for each in skipped])
     await transaction.execute(_SQL["put_skipped_windows"], *_columns(skipped), reasons)
 
@@ -43,7 +44,7 @@ async def save_skipped_windows(transaction: Transaction, skipped: Sequence[Skipp
 async def replace_windows(
     transaction: Transaction, results: Sequence[WindowResult]
 ) -> list[SavedWindow]:
-    """Save new or known windows, and delete their earlier detections."""
+    """Save windows, replacing stored ones, and delete their earlier detections."""
     if not results:
         return []
     rows = await transaction.fetch_many(_SQL["put_analysed_window"], map(_values, results))

@@ -79,13 +79,15 @@ _log = logging.getLogger(__name__)
 
 _INVALID_DATE = "the window's date is before 1970 or after 2999: check the camera's clock"
 _RECENT_US = 70 * MINUTE_US
-"""The queue keeps windows for an hour, so older ones are not delivered again."""
+"""A resuming analyst loads the stored windows and objects of this last time. The queue keeps
+windows for an hour, so older ones are not delivered again."""
 
 _write_order = attrgetter("partition", "window.camera", "window.start_us")
 """The order in which one tenant's windows are written."""
 
 FindCameras = Callable[[Transaction, str, Sequence[str]], Awaitable[Sequence[str]]]
-"""Finds those of a tenant's cameras that have rules; it saves loading the rules of the others."""
+"""Finds which of a tenant's cameras have drawn rules, so that no rules are loaded for the
+others."""
 
 
 class WindowWriter:
@@ -101,7 +103,7 @@ class WindowWriter:
         *,
         parks: bool = True,
     ) -> None:
-        """With `parks`, skipped windows wait in the home shard while their own is away."""
+        """With `parks`, skipped windows wait in the home shard while their tenant's is down."""
         self._parks = parks
         self._database = database
         self._version = version
@@ -112,11 +114,11 @@ class WindowWriter:
         self._groups = WriteGroups(self._replace_group)
         self._members: set[tuple[int, str]] = set()
         self._cameras: dict[tuple[str, str], int] = {}
-        """The time of the last window saved for each camera."""
+        """For each tenant and camera, the time last written to the table of known cameras."""
         self.missing_tenant_count = 0
-        """Windows of deleted tenants; they are not stored."""
+        """Number of windows that were not stored because their tenant is deleted."""
         self.refused_count = 0
-        """Skipped windows that can never be stored: the date or a value is invalid."""
+        """Number of skipped windows that can never be stored: the date or a value is invalid."""
 
     async def is_database_ready(self) -> bool:
         """Whether the control process has created the tenants' schemas and today's partitions."""
@@ -193,7 +195,7 @@ class WindowWriter:
         return alone, later
 
     async def add_objects(self, window: Window, objects: Sequence[Contribution]) -> None:
-        """Store the objects of a second look at a window, beside those of its analysis.
+        """Store the objects that the second detector found in a window, beside those of the first.
 
         They count as a window that starts 1 µs later, so neither result replaces the other.
 
@@ -321,7 +323,7 @@ class WindowWriter:
     async def _add_objects(
         self, transaction: Transaction, tenant: str, saved: Sequence[SavedWindow]
     ) -> None:
-        """Update events and rule hits."""
+        """Add the contributions of saved windows to their events, and apply the drawn rules."""
         added = [(result.window, each) for result, _ in saved for each in result.objects]
         all_lost = {event for _, lost in saved for event in lost}
         await add_contributions(transaction, tenant, ContributionKind.DETECTION, added, all_lost)
@@ -386,7 +388,10 @@ class WindowWriter:
         self._cameras.update(cameras.items())
 
     def _cameras_to_update(self, windows: Iterable[OfferedWindow]) -> dict[CameraKey, int]:
-        """Cameras that offer their first window of a day; it is saved once."""
+        """The cameras that offer their first window of a day, each with that window's time.
+
+        The table of known cameras is updated only then, not at each window.
+        """
         news: dict[CameraKey, int] = {}
         for offered in windows:
             window = offered.window
@@ -399,7 +404,11 @@ class WindowWriter:
 def resume_position[Position: (StreamPosition, int)](
     partition: int, saved: Mapping[int, Position]
 ) -> Position | None:
-    """A checkpoint also holds for all parts of its partition, and those of all parts for it."""
+    """The furthest saved checkpoint that applies to a partition or subpartition; None without.
+
+    A partition's checkpoint applies to its subpartitions. If all subpartitions have one, the
+    earliest applies to the partition.
+    """
     known = [saved[each] for each in (partition, whole_partition(partition)) if each in saved]
     parts = subpartitions_of(partition)
     if parts and all(part in saved for part in parts):
@@ -410,7 +419,7 @@ def resume_position[Position: (StreamPosition, int)](
 def _by_day[Offered: OfferedWindow](
     windows: Iterable[Offered],
 ) -> tuple[list[tuple[tuple[str, date], list[Offered]]], list[Offered]]:
-    """Windows by tenant and day, in this order, and those of no day that a clock shows."""
+    """Group windows by tenant and day, sorted so; also return those with an invalid date."""
     groups: dict[tuple[str, date], list[Offered]] = defaultdict(list)
     undated: list[Offered] = []
     for each in windows:

@@ -15,14 +15,15 @@ from kilocam.events.kinds.analysis_results import WindowResult
 GATHER_S = 0.25
 """Mean time between the starts of transactions while callers compete. A lone caller never waits."""
 BURST = 4
-"""So many may start sooner, so that the events of a small installation do not wait."""
+"""Number of transactions that may start sooner than `GATHER_S` apart, so that the events of a small
+installation do not wait."""
 
 
 @dataclass(slots=True, eq=False)
 class _Call:
     results: Sequence[WindowResult]
     outcome: bool | DatabaseError | None = None
-    """Whether its group was stored; None until that was tried."""
+    """Whether this call's transaction stored its windows, or its error; None until it was tried."""
 
 
 @dataclass(slots=True)
@@ -30,11 +31,13 @@ class _TenantCalls:
     calls: list[_Call] = field(default_factory=list)
     lock: asyncio.Lock = field(default_factory=asyncio.Lock)
     even_start_s: float = -math.inf
-    """When the next transaction would start without bursts."""
+    """When the next transaction would start if all were exactly `gather_s` apart."""
 
 
 class WriteGroups:
-    """Groups calls. The first caller that waits writes for all; tenants do not wait for each other.
+    """Joins concurrent writes of one tenant into one transaction, which the first caller runs.
+
+    Tenants do not wait for each other.
 
     Args:
         write: stores results of one tenant in one transaction, and returns whether it did.
@@ -49,7 +52,7 @@ class WriteGroups:
         self._tenants: defaultdict[str, _TenantCalls] = defaultdict(_TenantCalls)
 
     async def write(self, results: Sequence[WindowResult]) -> bool:
-        """Write results of one tenant; returns or raises what `write` did for their group."""
+        """Write one tenant's results with those of other callers; return whether that worked."""
         tenant, call = self._tenants[results[0].window.tenant], _Call(results)
         tenant.calls.append(call)
         try:

@@ -27,24 +27,27 @@ from kilocam.fleet.access.caller import is_for_outside, marking_outside
 
 @contextmanager
 def for_outside(tenant: str) -> Iterator[None]:
-    """Work for a language model, an output, a mail or a message: all masks and blurs apply."""
+    """A context for data that leaves Kilocam: all masks and blurs apply, whatever the role.
+
+    Use it for a language model, an output, a mail or a notification.
+    """
     with marking_outside(), reading_through(MaskedTables(tenant)):
         yield
 
 
 def for_output(tenant: str, *, unmasked: bool) -> AbstractContextManager[None]:
-    """Work for an output, for which an administrator may have lifted the masks."""
+    """A context for an output's data: masks apply, unless an administrator has lifted them."""
     return for_everybody() if unmasked else for_outside(tenant)
 
 
 def for_caller(caller: Caller) -> AbstractContextManager[None]:
-    """Work for a caller: the masks apply of the cameras that it does not operate."""
+    """A context for a caller's request: masks apply, except at cameras that the caller operates."""
     unmasked = () if is_for_outside() else caller.principal.operated
     return reading_through(None if sees_unmasked(caller) else MaskedTables(caller.tenant, unmasked))
 
 
 def for_everybody() -> AbstractContextManager[None]:
-    """Work that serves operators too, although another audience may have begun it."""
+    """A context without masks, for shared work whose results operators get too."""
     return reading_through(None)
 
 
@@ -62,7 +65,7 @@ async def load_masks(source: TenantDatabase | Transaction) -> Mapping[str, Redac
 
 
 async def masks_key(database: TenantDatabase) -> Hashable:
-    """`views_key` for a cache whose reader has no open transaction."""
+    """The masks of the present audience as a cache key, for code without an open transaction."""
     return tuple((await load_masks(database)).items())
 
 
@@ -74,9 +77,9 @@ async def show_events(
 ) -> list[Event]:
     """The events without what these masks hide, in their order.
 
-    If the best picture of an object is hidden, its best open one takes its place. An object without
-    any is left out, and no parcel names it. Without a `source` to read them from, no object has
-    other pictures.
+    If the best picture of an object is hidden, its best unmasked picture takes its place. An object
+    without one is left out, and is removed as the `person_event` of parcels. Without a `source` to
+    read them from, no object has other pictures.
     """
     covered = [whole_event(e) for e in events if has_hidden_picture(e, masks.get(e.camera, ()))]
     starts = {each.id: (each.start_us, each.start_us) for each in covered}
@@ -112,7 +115,7 @@ async def show_to_audience(
 def _list_couriers(
     events: Sequence[Event], masks: Mapping[str, Redactions]
 ) -> dict[str, tuple[int, int]]:
-    """The people whom the parcels of masked cameras name, each with the range of its start."""
+    """The person events that parcels at masked cameras refer to, each with bounds for its start."""
     couriers = {}
     for parcel in (each for each in events if each.person_event and masks.get(each.camera)):
         with suppress(ValueError):  # a site may send any text

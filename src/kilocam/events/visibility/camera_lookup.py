@@ -47,9 +47,9 @@ from kilocam.fleet.plates.lists import PlateDirectory
 from kilocam.recording.playback import ViewOptions
 
 _DATABASE_S = 2.0
-"""Live view and snapshots go on without an answer after this time."""
+"""Time to wait for the database. After it, live view and snapshots go on without its answer."""
 _MAX_LOOKUPS = 8
-"""The masks of more cameras are read with one query."""
+"""Up to this number of cameras, masks are looked up one by one; for more, with one query."""
 
 _EXTRA_CLASSES = TEXT_AND_AUDIO_CLASSES | {CYCLIST, STATE, *SIGNAL_LABELS, *FAULT_LABELS}
 """Classes for filters, in addition to those of the detectors."""
@@ -63,7 +63,10 @@ class _EventResult(Protocol):
 
 
 class CameraLookup:
-    """Looks in the recorders' reports first, then in the log, and only then in the database.
+    """Finds cameras, and applies a caller's permissions and masks to their events and views.
+
+    It looks for a camera in the recorders' reports first, then in the log, and only then in the
+    database.
 
     Args:
         recorded: cameras that recorders report.
@@ -116,7 +119,7 @@ class CameraLookup:
         return PeopleDirectory(self._fleet.documents, rules=self._fleet.rules)
 
     async def known_names(self, caller: Caller) -> KnownNames:
-        """The known plates, and the people and cameras whose faces the caller may be told."""
+        """The known plates, and the known people and cameras whose faces the caller may see."""
         people = await self._permitted_people(caller)
         hidden = await self._hidden(caller, () if sees_unmasked(caller) else people.cameras)
         return KnownNames(people.behind(hidden), await self.plates.load(caller.tenant))
@@ -196,7 +199,7 @@ class CameraLookup:
             raise Problem(404, "not-found", text)
 
     async def cover_moment(self, caller: Caller, key: CameraKey) -> int | None:
-        """The moment whose picture stands for a camera without an address; else None.
+        """For a camera with only imported footage: the time of its cover picture. Else None.
 
         It is in the middle of the last footage, because films often begin and end in black.
         """
@@ -208,7 +211,10 @@ class CameraLookup:
         return (spans[-1].start_us + spans[-1].end_us) // 2 if spans else None
 
     async def query_context(self, caller: Caller, zone: tzinfo | None = None) -> QueryContext:
-        """The names that the caller's searches can contain; those of hidden cameras are words."""
+        """The cameras that the caller's searches may name.
+
+        A hidden camera's name is a plain word.
+        """
         cameras = [e for e in await self.camera_names(caller) if caller.principal.sees(e.id)]
         return QueryContext(cameras=cameras, permitted=caller.principal.cameras, zone=zone)
 
@@ -219,7 +225,7 @@ class CameraLookup:
         return ()
 
     async def view(self, caller: Caller, camera: str) -> tuple[CameraKey, ViewOptions]:
-        """The camera's key and the caller's view of it; raises the errors of `key`."""
+        """The camera's key, and the masks with which the caller sees it; raises as `key`."""
         key = await self.key(caller.tenant, camera)
         return key, await self._views.view_for(caller, key)
 
@@ -228,11 +234,11 @@ class CameraLookup:
         return await self._views.masks(key)
 
     async def masks_name(self, caller: Caller, key: CameraKey) -> str:
-        """The name of the masks in the caller's view of a known camera."""
+        """The identifier of the set of masks with which the caller sees a known camera."""
         return (await self._views.view_for(caller, key)).masks
 
     async def stream(self, request: StreamRequest) -> tuple[CameraKey, ViewOptions]:
-        """The name in the log and the view to play; see `StreamChooser.choose`."""
+        """Choose main or sub stream: return its key in the log, and the view to play."""
         if self._streams is None:
             return request.key, request.view
         return await self._streams.choose(request)
@@ -252,7 +258,7 @@ class CameraLookup:
         return tuple(shown for each in events if (shown := disclose_plate(each, known)))
 
     async def redact_event(self, caller: Caller, event: Event) -> Event:
-        """The same for one event; raises if the caller may not see it."""
+        """One event without what masks hide from the caller; raises 404 if all of it is hidden."""
         if not (visible := await self.redact_events(caller, [event])):
             raise Problem(404, "not-found", f"event {event.id!r} does not exist")
         return visible[0]
@@ -260,7 +266,7 @@ class CameraLookup:
     async def redact_results[Result: _EventResult](
         self, caller: Caller, found: Sequence[Result]
     ) -> tuple[Result, ...]:
-        """The same for results, each of which has an event."""
+        """Apply `redact_events` to results that each hold an event, and drop the hidden ones."""
         # Two alerts may have found one event: one by its plate, which is hidden, and one by class.
         visible = await self.redact_events(caller, [each.event for each in found])
         # The moves of a thing that was parked in between differ by their start.
@@ -275,7 +281,10 @@ class CameraLookup:
     async def redact_picture_matches(
         self, caller: Caller, found: Sequence[SimilarEvent]
     ) -> tuple[SimilarEvent, ...]:
-        """The same for matches of a description, which would tell what a mask or a blur hides."""
+        """Redact the matches of a description, and drop those near a mask or under a blur.
+
+        The match itself would reveal what is hidden there.
+        """
         found = await self.redact_results(caller, found)
         hidden = await self._hidden(caller, {each.event.camera for each in found})
         return tuple(e for e in found if not may_show_hidden(e.event, hidden[e.event.camera]))
@@ -313,13 +322,16 @@ class CameraLookup:
 def access_filter[Item: (Event, SearchMatch, SimilarEvent)](
     caller: Caller, redact: Callable[[Caller, Sequence[Item]], Awaitable[Sequence[Item]]]
 ) -> AccessFilter[Item]:
-    """The filter for what the caller may see."""
+    """Bind a redacting function to a caller, as the `AccessFilter` of a query."""
     redact_items = partial(redact, caller)
     return EditingFilter(redact_items) if sees_unmasked(caller) else redact_items
 
 
 def _is_found_by_hidden_tag(result: object, shown: Event) -> bool:
-    """Words match by their stems, so any word but a colour may have matched a tag."""
+    """Whether a search may have found this result by a tag that is hidden from the caller.
+
+    Words match by their stems, so any matched word other than a colour may have been a tag.
+    """
     if not isinstance(result, SearchMatch) or result.event.tags == shown.tags:
         return False
     return not result.matched.issubset(shown.colours)
@@ -333,7 +345,7 @@ def may_show_hidden(event: Event, hidden: Redactions) -> bool:
 
 
 def hides_picture(hidden: Redactions, box: Box) -> bool:
-    """Whether the square around an object may show something hidden, in a picture of any shape."""
+    """Whether a mask or blur may hide something in the crop that a model gets around a box."""
     x, y, w, h = box
     margin = max(w, h)
     around = (x - margin, y - margin, w + 2 * margin, h + 2 * margin)
@@ -343,7 +355,9 @@ def hides_picture(hidden: Redactions, box: Box) -> bool:
 async def permitted_cameras(
     known: CameraLookup, caller: Caller, cameras: Sequence[str]
 ) -> tuple[str, ...]:
-    """The filter for these cameras, or for all of the caller; raises 404 for unknown ones.
+    """Check the cameras that a caller asks for, and return them, or else all permitted ones.
+
+    Raises 404 for unknown ones.
 
     Removed cameras with events are known. Cameras that the caller may not see are not.
     """
@@ -355,7 +369,7 @@ async def permitted_cameras(
 
 
 def refuse_unknown_cameras(tenant: str, cameras: Sequence[str]) -> None:
-    """Raise 404 if there are any: an empty answer would say that nothing happened."""
+    """Raise 404 for these unknown cameras, if any: an empty answer would say nothing happened."""
     if cameras:
         many = len(cameras) > 1
         raise Problem(

@@ -27,14 +27,18 @@ from kilocam.events.visibility.masked_tables import bind_masks, hash_masks
 _SQL = load_queries("kilocam.events.visibility", "masked_tables.sql")
 _EVERY_S = 300.0
 _RECENT_US = HOUR_US
-"""Each round reads the events of this time. Older ones, as of an import, are read once a day."""
+"""An ordinary round marks the events of this last time. Older ones, such as those of an import, are
+marked once a day."""
 BATCH = 500
-"""Writers of these events wait for the batch."""
+"""Number of events marked in one transaction; writers of these events wait for it."""
 _log = logging.getLogger(__name__)
 
 
 class HiddenEventMarker:
-    """Several processes may run it. `load_masks` gives the masks of all tenants."""
+    """Marks the events that masks hide wholly. Several processes may run it at once.
+
+    `load_masks` gives the masks of all tenants.
+    """
 
     def __init__(
         self,
@@ -46,15 +50,19 @@ class HiddenEventMarker:
         self._load_masks = load_masks
         self._clock = clock
         self._finished: dict[CameraKey, tuple[int, int]] = {}
-        """The hash for which all events of a camera were last read, and when."""
+        """For each camera: the hash of the masks with which all its events were last marked, and
+        when."""
 
     async def run(self) -> None:
-        """Work until cancelled."""
+        """Mark hidden events every five minutes, until cancelled."""
         retry = RetryDelay(_log, "marking hidden events", first_s=10, longest_s=_EVERY_S)
         await retry.repeat(self.mark_all, every_s=_EVERY_S)
 
     async def mark_all(self) -> None:
-        """One round. It ignores the times at which a camera was turned away: they change often."""
+        """Mark the hidden events of all cameras once, by their drawn masks.
+
+        The times in which a camera was turned away are ignored, because they change often.
+        """
         masks = {key: e for key, e in (await self._load_masks()).items() if has_drawn_mask(e)}
         self._finished = {key: each for key, each in self._finished.items() if key in masks}
         for key, own in masks.items():
@@ -73,7 +81,7 @@ class HiddenEventMarker:
     async def _mark_since(
         self, key: CameraKey, masks: Redactions, mark: int, since_us: int
     ) -> None:
-        """The newest first, with a pause as long as each batch."""
+        """Mark a camera's hidden events since a time, newest first, pausing after each batch."""
         until_us = OPEN_END_US
         while True:
             began_us = self._clock.monotonic_us()

@@ -45,7 +45,7 @@ class _CachedMasks:
 
 
 class IncompleteMasks(dict[CameraKey, Redactions]):
-    """The masks of all tenants but those whose shard is away."""
+    """A result for "all masks" that lacks the tenants whose shard is down."""
 
 
 def redact_urls_for(caller: Caller, text: str) -> str:
@@ -78,9 +78,10 @@ class MaskAccess:
         self._reads: dict[CameraKey, asyncio.Task[None]] = {}
         self._stored: dict[str, Redactions] = {}
         self._is_stored = True
-        """Whether the file has the present masks."""
+        """Whether the file on disk has the current masks."""
         self._default: Redactions = ()
-        """Masks of cameras that are neither in the cache nor in the file."""
+        """The masks assumed for a camera that is neither in the cache nor in the file: none or, if
+        the file is damaged, the whole picture."""
         try:
             if file is not None and file.exists():
                 self._stored = _read(file)
@@ -143,7 +144,7 @@ class MaskAccess:
         return {each: self._stored.get(f"{tenant}/{each}", self._default) for each in cameras}
 
     async def check_view(self, caller: Caller, key: CameraKey, view: ViewOptions) -> None:
-        """Raise if the caller's masks are no longer those of `view`; long answers check this."""
+        """Raise 409 if the caller's masks changed since `view` was made; for long responses."""
         if await self.hidden(caller, key) != view.hidden:
             raise Problem(409, "changed", "the masks of the camera have changed")
 
@@ -207,7 +208,10 @@ class MaskAccess:
         await self._write_file()
 
     async def _write_file(self) -> None:
-        """A damaged file stays until all masks are known, or the next start would lack some."""
+        """Write the masks to their file, for a start without the database.
+
+        A damaged file stays until all masks are known again, or the next start would lack some.
+        """
         if self._file is not None and not self._default:
             async with self._write_lock:
                 failure = task_failure("storing the copy of masks", "disks")
@@ -244,5 +248,5 @@ def _format(masks: Mapping[str, Redactions]) -> str:
 
 @cache
 def _drawn_format() -> TypeAdapter[Redactions]:
-    """It keeps the history of a `RotatedMask`."""
+    """The JSON format of drawn masks in the file, which includes a `RotatedMask`'s history."""
     return TypeAdapter(Redactions)

@@ -13,9 +13,10 @@ from kilocam.events.plates.disclosure import disclose_plate, is_masked
 from kilocam.events.types import Event
 
 GRID = (0.05, 0.35, 0.65, 0.95)
-"""Lines across a box, as shares of its sides. They leave out its rim: boxes are a little wide."""
+"""The positions of the 4 x 4 points at which a box is tested against masks, as shares of its sides.
+They leave out its rim, because boxes are a little too large."""
 UNSEEN_CLASSES = (SPEECH, SOUND, "doorbell", "input")
-"""Events that do not come from pictures, as those of `_UNSEEN_SOURCES`. No mask hides them."""
+"""Classes of events that do not come from pictures, so that no mask hides them."""
 _UNSEEN_SOURCES = (EventSource.HEALTH, EventSource.EXTERNAL)
 _PLATE_BLURS = ("plates", "vehicles")
 
@@ -46,7 +47,10 @@ def hides_object(event: Event, hidden: Redactions) -> bool:
 
 
 def blurs_plates(hidden: Redactions) -> bool:
-    """Then plates are hidden, and all texts with a digit: any of them may be one."""
+    """Whether a blur hides number plates.
+
+    Texts with a digit are then hidden too, as possible plates.
+    """
     return any(each in _PLATE_BLURS for each in hidden)
 
 

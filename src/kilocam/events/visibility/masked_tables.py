@@ -26,7 +26,7 @@ from kilocam.fleet.access.added_turns import load_with_added_masks
 from kilocam.fleet.rules import load_masks_by_camera
 
 _FRESH_S = 2.0
-"""A new mask applies after this time to work that has begun before."""
+"""Masks are read again after this time, so that a new mask also applies to work that is running."""
 TABLES = ("event", "contribution", "rule_hit", "event_count", "notification")
 _SQL = load_queries("kilocam.events.visibility", "masked_tables.sql")
 _TABLE = re.compile(rf"(?:\bfrom|\bjoin|,)\s+({'|'.join(TABLES)})\b")
@@ -43,12 +43,14 @@ _PARAMETERS = {
 }
 _MAX_STATEMENTS = 1024
 _MARGIN = 0.001
-"""More than the tolerance of the server's geometry."""
+"""Added around the bounding rectangle of masks; it exceeds the tolerance of Postgres's geometry."""
 _FAR = 1000.0
 
 
 class MaskedTables:
-    """The `TableViews` for one piece of work. It reads the masks when it first needs them.
+    """Rewrites read-only SQL so that it sees the event tables without what masks hide.
+
+    It is the `TableViews` for one piece of work, and reads the masks when it first needs them.
 
     Args:
         tenant: whose masks apply.
@@ -70,7 +72,7 @@ class MaskedTables:
 
     @property
     def fresh_masks(self) -> Mapping[str, Redactions] | None:
-        """The result of `load_masks`, if that needs no database now."""
+        """The masks if they were read recently; None if `load_masks` must ask the database."""
         return self._masks if time.monotonic() < self._until_s else None
 
     async def load_masks(self, transaction: Transaction) -> Mapping[str, Redactions]:
@@ -85,13 +87,13 @@ class MaskedTables:
         return self._masks
 
     async def cache_key(self, transaction: Transaction) -> Hashable:
-        """The masks that apply."""
+        """The masks that apply, as part of a cache key."""
         return tuple((await self.load_masks(transaction)).items())
 
     async def rewrite(
         self, transaction: Transaction, sql: str, args: tuple[object, ...]
     ) -> tuple[str, tuple[object, ...]]:
-        """The statement behind the views that it needs. Without any mask it stays as it is."""
+        """Put the masking views before a statement. Without any mask it stays as it is."""
         behind_views = _add_views(sql, len(args))
         if behind_views is None or not await self.load_masks(transaction):
             return sql, args
@@ -100,7 +102,7 @@ class MaskedTables:
 
 @lru_cache(maxsize=_MAX_STATEMENTS)
 def _add_views(sql: str, argument_count: int) -> str | None:
-    """None if the statement writes, or reads none of the `TABLES`."""
+    """The statement with masking views in place of tables; None if it writes or reads none."""
     code = re.sub("--.*", "", sql)
     if _WRITES.search(code) or not (tables := sorted(set(_TABLE.findall(code)))):
         return None
@@ -112,13 +114,13 @@ def _add_views(sql: str, argument_count: int) -> str | None:
 def bind_masks(
     sql: str, args: tuple[object, ...], masks: Mapping[str, Redactions]
 ) -> tuple[str, tuple[object, ...]]:
-    """A statement of `masked_tables.sql` that is no view, and its arguments for some masks."""
+    """Fill in the masks of a statement of `masked_tables.sql`; return SQL and arguments."""
     used, statement = _expand(sql, len(args))
     return f"with {used}\n{statement}", (*args, *_arguments(masks))
 
 
 def hash_masks(camera: str, hidden: Redactions) -> int:
-    """Changes with all that decides whether a box lies behind the drawn masks of a camera."""
+    """A hash of everything that decides whether a box lies behind a camera's drawn masks."""
     text = repr((camera, GRID, _polygons(drawn_masks(hidden)), _earlier_masks(hidden)))
     return int.from_bytes(blake3(text.encode()).digest(8), signed=True)
 
@@ -171,9 +173,12 @@ def _arguments(masks: Mapping[str, Redactions]) -> tuple[object, ...]:
 
 
 def _bounds(polygons: Redactions) -> str:
-    """Two corners around the masks of all times, or far from the picture if there are none.
+    """A rectangle around a camera's present and earlier masks, for a quick test in SQL.
 
-    They reach beyond each edge that a mask touches, because a box outside counts as on that edge.
+    Without masks it lies far outside the picture.
+
+    It reaches beyond each edge of the picture that a mask touches, because a box outside counts as
+    on that edge.
     """
     points = [
         e for each in (*polygons, *masks_at(polygons, 0)) for e in each if not isinstance(e, str)
@@ -187,7 +192,7 @@ def _bounds(polygons: Redactions) -> str:
 
 
 def _earlier_masks(hidden: Redactions) -> list[str]:
-    """For a rotated camera: a time, and the polygons before it."""
+    """For a camera whose rotation was changed: the time of the change, and the masks before it."""
     own = tuple(each for each in drawn_masks(hidden) if not isinstance(each, str))
     changes_us = [each.history.changed_us for each in own if isinstance(each, RotatedMask)]
     if not changes_us:

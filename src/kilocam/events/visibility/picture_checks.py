@@ -146,7 +146,11 @@ class PictureChecks:
     def _pictures(
         self, tenant: str, events: Sequence[Event], masked: Mapping[str, ViewOptions]
     ) -> PermittedPictures:
-        """An object far from all masks looks the same to everybody, so its answers are shared."""
+        """The pictures that a model may see of these events, with the given masks.
+
+        An object far from all masks looks the same to everybody, so the model's answers about it
+        are shared.
+        """
         views = {
             event.id: view
             for event in events

@@ -20,9 +20,10 @@ from kilocam.recording.types.sub_streams import StreamFit, sub_stream_key
 STORED_AFTER_US = 3_000_000
 """Footage of this age can be read from both streams."""
 _MAX_MISSING_US = 5_000_000
-"""So much of a range the sub stream may lack: the streams never connect at the same moment."""
+"""The sub stream may lack this much of a requested range, because the two streams never connect at
+the same moment."""
 _LOW_BYTES_PER_S = 500_000 / 8
-"""What `quality=low` may take, with sound and the headers of packets."""
+"""The highest data rate that counts as `quality=low`, including audio and packet headers."""
 _MEASURED_US = 10_000_000
 
 
@@ -49,7 +50,7 @@ class StreamFigures:
     has_audio: bool = False
     fps: float = 0.0
     bytes_per_s: float = 0.0
-    """On disk, over the last minutes."""
+    """The stream's data rate on disk, over the last minutes."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -77,21 +78,21 @@ class StreamRequest:
     view: ViewOptions
     stream: str
     span: Span | None = None
-    """None: live."""
+    """The time range to play; None for live view."""
     with_sound: bool = True
     takes_h265: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class StreamChooser:
-    """Finds the name in the log, and the view, for a request."""
+    """Chooses between a camera's main and sub stream for a request."""
 
     statuses: CameraStatusSource
     playback: Playback
     reports: StreamReportSource
 
     async def choose(self, request: StreamRequest) -> tuple[CameraKey, ViewOptions]:
-        """The stream to play; raises a `Problem` if the sub stream is demanded in vain."""
+        """The stream and view to play; raises a `Problem` if a demanded sub stream is not there."""
         key, view = request.key, request.view
         if request.stream == "sub":
             await self._check_sub_stream(request)
@@ -106,7 +107,7 @@ class StreamChooser:
         return key, view
 
     async def _measure_main(self, request: StreamRequest) -> StreamFigures:
-        """At the start of a range, so that a playlist keeps its quality while it grows."""
+        """Measure the main stream at the range's start, so a growing playlist keeps its quality."""
         at_us = now_us() - STORED_AFTER_US
         if request.span and (spans := await self._recorded(request.key, request.span)):
             at_us = min(at_us, spans[0].start_us + _MEASURED_US, spans[0].end_us - 1)

@@ -12,9 +12,11 @@ from kilocam.recording.log.inventory import add_entry, remove_entry
 
 _IOV_MAX = 1024
 _ALLOCATED_BYTES = 2 << 20
-"""A write of this size gets its blocks in one step; ext4 would reserve them one by one."""
+"""For a write of at least this size, disk blocks are allocated in one call beforehand; ext4 would
+reserve them one by one."""
 _KEEP_SIZE = 1
-"""FALLOC_FL_KEEP_SIZE. With `os.posix_fallocate`, readers and recovery could find zeros."""
+"""FALLOC_FL_KEEP_SIZE: allocate blocks without growing the file. `os.posix_fallocate` would grow
+it, so readers and recovery could find zeros at its end."""
 
 
 @cache

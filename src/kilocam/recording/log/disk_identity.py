@@ -22,12 +22,13 @@ from kilocam.recording.log.errors import DiskMissing
 
 ID_FILE = "storage-id"
 HIDDEN_FILE = "hidden-footage.txt"
-"""Exists on a disk that was mounted over footage, until that footage is moved."""
+"""A note with instructions, written to a disk that was mounted over a folder with footage. It
+exists until that footage is moved."""
 _log = logging.getLogger(__name__)
 
 
 class _Loss(TypedDict):
-    """A folder with this id was gone at this time."""
+    """Records that a storage folder has vanished: its id, and when that was noticed."""
 
     id: str
     at_us: int
@@ -43,7 +44,7 @@ class DiskIdentities:
     """The known disks of an installation's storage paths. Methods can be called from any thread."""
 
     def __init__(self, file: Path) -> None:
-        """`file` is replaced atomically. If it is lost, each path is accepted as it is."""
+        """Keep the disks' ids in `file`. If that file is lost, each path is accepted as it is."""
         self._file = file
         self._lock = threading.Lock()
 
@@ -78,7 +79,7 @@ class DiskIdentities:
         return str(path) in self._known()
 
     def remember(self, path: Path) -> None:
-        """Store the id and mount point of a path that was checked, and a loss of its footage."""
+        """Store a checked path's id and mount point, and note if its earlier footage is gone."""
         found = read_id(path)
         is_permitted = found == ""
         if not found:
@@ -156,7 +157,7 @@ def _is_mounted_over(path: Path, known: _KnownPath) -> bool:
 
 
 def _note_hidden_footage(path: Path, below: Path) -> None:
-    """Only root can look under a mount, so the note has the commands."""
+    """Write a note with the commands that move footage from under a mount; only root can do so."""
     source = shlex.quote(str(path.resolve().relative_to(below)))
     (path / HIDDEN_FILE).write_text(
         f"The disk was mounted over {path}, in which Kilocam had recorded. As root, run:\n"

@@ -73,7 +73,7 @@ class RecordCipher:
         return _changed_header(header, len(stored), key, blake3(stored).digest()), stored
 
     def decrypt(self, header: RecordHeader, record: bytes) -> tuple[RecordHeader, bytes]:
-        """The record in plain. A changed one gets an empty payload, which does not match its hash.
+        """Decrypt a record. If it was tampered with, its payload is empty and fails the hash check.
 
         A gap without its key keeps its times, so that timelines need no key.
 
@@ -108,7 +108,7 @@ class RecordCipher:
 
 
 NO_KEYS = RecordCipher(_NoKeys(), encrypts=False)
-"""Reads and writes plain records only."""
+"""The cipher of an installation without keys: it reads and writes only unencrypted records."""
 
 
 def _record_key(secret: bytes, header: bytes) -> AESGCM:

@@ -38,12 +38,14 @@ _NAME = re.compile(
     r"(?:_(0|-?[1-9]\d*)_(0|-?[1-9]\d*)\.kcw|\.kcw\.open)",
     re.ASCII,
 )
-"""Numbers have one spelling, so that `str` of a parsed name is the name on disk."""
+"""Matches a log file's name. It refuses leading zeros, so that `str` of a parsed name is the name
+on disk."""
 _RECORDER = re.compile(r"[a-z0-9][a-z0-9-]{0,31}")
 IMPORTER = "parcel"
-"""The recorder in the names of imported files without footage, and of all of earlier releases."""
+"""Stands in place of the recorder in the name of a file that a site has sent. Files with footage
+add a suffix for their sender (`importer_of`); older stored files may lack it."""
 VIDEO_SUFFIX = f"-{IMPORT_RECORDER}"
-"""Follows that recorder if the site has the footage from a video file."""
+"""Ends the recorder part of a site's file if the site imported that footage from a video file."""
 _IMPORTERS = re.compile(rf"{IMPORTER}(-of-[0-9a-f]{{2}})?({VIDEO_SUFFIX})?")
 
 
@@ -95,12 +97,12 @@ class FileName:
 
     @property
     def oldest_us(self) -> int:
-        """The same for its oldest record."""
+        """The moment from which retention counts the age of the file's oldest record."""
         return self.age_from_us if self.is_from_video else self.first_us
 
     @property
     def stored_us(self) -> int:
-        """When its last record was stored here. Old footage of a site may have just arrived."""
+        """When its last record was stored on this machine; for a site's file, its arrival."""
         return self.created_us if self.is_imported else self.age_from_us
 
     def after_sealing(self, first_us: int, last_us: int) -> FileName:
@@ -109,7 +111,10 @@ class FileName:
 
 
 def importer_of(sender: str) -> str:
-    """The recorder in the names of a site's footage. There are 256, as readers visit each one."""
+    """The recorder part of the file names for one site's footage.
+
+    Sites are hashed to 256 such names, because readers do work for each recorder name.
+    """
     return f"{IMPORTER}-of-{hashlib.sha256(sender.encode()).hexdigest()[:2]}"
 
 
@@ -132,8 +137,8 @@ def parse_name(name: str) -> FileName | None:
 def read_directory(path: Path) -> list[str]:
     """All names in a directory, unordered; empty if it does not exist.
 
-    All listings of the log come from here. It does not parse, so that a disk's time limit can leave
-    that out: a million names take seconds.
+    All listings of the log come from here. It does not parse them: parsing a million names takes
+    seconds, which must not count as a hanging disk.
     """
     try:
         return os.listdir(path)  # noqa: PTH208 - no Path object for each name
@@ -171,7 +176,8 @@ class OldestFootage:
     def find(self) -> int | None:
         """The earliest `oldest_us` of the sealed files; None without sealed files.
 
-        A file counts for an hour at most: its first record may be from before the clock was set.
+        A file is taken to span an hour at most, because its first record may have a wrong time from
+        before the clock was set.
         """
         starts: list[int] = []
         for path, executor in self._executors:

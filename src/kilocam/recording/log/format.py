@@ -21,7 +21,7 @@ MAGIC = b"\xc5KCW"
 VERSION = 1
 CUT_OFF = "the record is incomplete"
 NOT_ENCRYPTED = bytes(20)
-"""Key id 0 and an empty nonce."""
+"""The key id and nonce fields in the header of an unencrypted record: all zeros."""
 
 _FIXED = struct.Struct("<4sBBHIIQQQqQqqiIIIdQ12s32sBBH")
 _PACK = struct.Struct("<8sIIQ16sqQqqiIIId20s32s")
@@ -48,7 +48,7 @@ class RecordKind(IntEnum):
 
 
 _PIECE = int(RecordKind.PIECE)
-"""Enum members are slow to access and to hash."""
+"""`RecordKind.PIECE` as a plain integer, because enum members are slow to access and to hash."""
 
 
 class RecordHeader(NamedTuple):
@@ -246,7 +246,7 @@ def drafted_piece(header: bytes, payload: bytes) -> Piece:
 
 
 def file_payload(name: FileName, epoch: int, last_moments: dict[str, int]) -> bytes:
-    """The payload of a file record (I4)."""
+    """The payload of a file's first record: its origin, and where each camera's footage ended."""
     return json.dumps(
         {
             "created_us": name.created_us,

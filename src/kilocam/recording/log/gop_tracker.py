@@ -11,12 +11,14 @@ WINDOW_US = 2_000_000
 MAX_UNKEYED_GOP_US = 10_000_000
 """Length of the windows of video without key frames."""
 MAX_GOP_US = 60_000_000
-"""A longer GOP counts as video without key frames, because decoding one picture costs too much."""
+"""A longer GOP counts as video without key frames, because decoding one of its late pictures costs
+too much."""
 MAX_PLAYED_GOP_US = 900_000_000
-"""Footage can be played up to this time after its key frame. Smart codecs send one in minutes."""
+"""Footage can be played up to this time after its key frame. Cameras with "smart" codecs send key
+frames minutes apart."""
 _LATE_PICTURE_US = 500_000
-"""A slow camera's picture that is this late in a window begins the window instead, because live
-analysis reads only a window's start."""
+"""If a slow camera's picture comes at least this long after a window's regular start, the window
+starts at the picture instead. Live analysis reads only a window's start, and would miss it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, order=True)
@@ -32,7 +34,7 @@ class GopSink(Protocol):
     """Receives each window when it begins."""
 
     def announce(self, ref: GopRef, position: LogPosition) -> None:
-        """Take a new window, or one whose `onset` became known.
+        """Take a new window, or an announced one again once its `onset` of activity is known.
 
         Runs in the event loop and never blocks.
         """
@@ -119,7 +121,7 @@ class GopTracker:
     def _forget(self) -> None:
         self._bytes = self._sampled = 0
         self._bits = 0.0
-        """Sum of log2(complexity) of `_sampled` frames."""
+        """Sum of log2(complexity) over the window's `_sampled` frames, for their geometric mean."""
 
     def _open(self, session: CameraSession) -> None:
         self._session = session

@@ -1,4 +1,6 @@
-"""Writes late footage (P13): sealed files beside those of the recorders, without their help.
+"""Writes late footage, which comes from a camera's memory card or from an imported video file.
+
+It goes into sealed files beside those of the recorders, which are not involved (P13).
 
 A file is written under a temporary name and appears when it is complete. So a killed process loses
 only its unfinished file, and the gap shows what is still missing.
@@ -34,12 +36,15 @@ MAX_FILE_BYTES = 64 << 20
 MAX_FILE_US = 600_000_000
 _TEMPORARY_FOLDER = ".late"
 _MAX_RESERVE_BYTES = 1 << 30
-"""Recorders keep 2 % of a disk free (P10), and this at most."""
+"""Upper limit of the 2 % of a disk that recorders keep free (P10)."""
 
 
 @dataclass(frozen=True, slots=True)
 class LateFileKind:
-    """Where late footage comes from; it leaves `reserves` times the recorders' reserve free."""
+    """A source of late footage: the recorder name and the epoch of its files.
+
+    Writing stops when the disk's free space falls to `reserves` times what recorders keep free.
+    """
 
     recorder: str
     epoch: int
@@ -48,11 +53,12 @@ class LateFileKind:
 
 CARD_FILES = LateFileKind("card", LATE_EPOCH, 0.5)
 IMPORT_FILES = LateFileKind(IMPORT_RECORDER, IMPORT_EPOCH, 1.5)
-"""Old footage is deleted for that of a card, but never for an import."""
+"""Imported video files stop short of the recorders' reserve, so they never cause old footage to be
+deleted. Footage from a camera's card (`CARD_FILES`) may cause that."""
 
 
 class _CreationTimes:
-    """Gives each file of this process a time of its own, which is its identity."""
+    """Hands out creation times that never repeat in this process, because they identify files."""
 
     _lock = threading.Lock()
     _last_us = 0
@@ -65,7 +71,7 @@ class _CreationTimes:
 
 
 class _LateFile:
-    """An unfinished file."""
+    """A file of late footage that is being written, under a temporary name until it is sealed."""
 
     def __init__(self, disk: Disk, path: Path, keep_s: int, kind: LateFileKind) -> None:
         created_us, self._epoch = _CreationTimes.next_us(), kind.epoch
@@ -134,10 +140,14 @@ class LateFootageWriter:
         self._disk = disk or Disk()
         self._file: _LateFile | None = None
         self._lock = threading.Lock()
-        """A cancelled caller may close the writer while a thread still appends."""
+        """Guards the open file: a cancelled caller may close the writer while a thread still
+        appends."""
 
     def append(self, pieces: Sequence[tuple[CameraSession, Piece]]) -> None:
-        """Add pieces in order. Their sessions have the epoch of the kind."""
+        """Append pieces in time order.
+
+        Their sessions must have the epoch of the writer's `kind`.
+        """
         with self._lock:
             for session, piece in pieces:
                 if piece.key_us and self._is_full(piece):

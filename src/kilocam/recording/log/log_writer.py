@@ -51,7 +51,8 @@ from kilocam.recording.types.sub_streams import (
 )
 
 MAX_RETENTION_CLASSES = 8
-"""Different retentions at a time. Each has its own active file on each disk."""
+"""Maximum number of different retention times in use. Each needs its own active file on each
+disk."""
 _log = logging.getLogger(__name__)
 
 
@@ -78,7 +79,8 @@ class CameraWriterState(BufferedCamera):
         self.restart_gap_written = False
         """The gap since the previous run was written, or there was none."""
         self.begun_us: int | None = None
-        """Start of this run's footage, as long as the end of the previous run's is unknown."""
+        """When this run's footage of the camera began. It is set only while the end of the previous
+        run's footage is unknown, so that the gap between them can be stored later."""
         self.last_us: int | None = None
         """End of the newest accepted footage or gap."""
         self.callbacks: tuple[PieceCallback, ...] = ()
@@ -130,7 +132,7 @@ class LogWriter:
         self._disk_writers = DiskWriterPool(self._options.hang_us / 1e6)
         self._cameras: dict[tuple[str, str], CameraWriterState] = {}
         self._camera_count = 0
-        """Without sub streams."""
+        """Number of cameras; their sub streams are not counted."""
         self._classes = {self._options.keep_us}
         self._retentions: dict[CameraKey, int] = {}
         self._recorded_sub_streams: set[CameraKey] = set()
@@ -138,7 +140,8 @@ class LogWriter:
         self._sequence = self._first_sequence = 0
         self._recovered = RecoveryResult()
         self._late_recoveries: list[RecoveryResult] = []
-        """Results of disks that became ready after the start."""
+        """Recovery results of disks that became ready after the start, until `append` merges
+        them."""
         age_clock = clock or BootTimeClock()
         self.retention = Retention(
             self._paths, self._options, self._disk, age_clock, usable=self._is_ready
@@ -185,7 +188,10 @@ class LogWriter:
         return writer
 
     def add_disk(self, writer: DiskWriter) -> None:
-        """Give it its share of the cameras; call it from the thread that calls `append`."""
+        """Start writing to a prepared disk, and move its share of the cameras to it.
+
+        Call it from the thread that calls `append`.
+        """
         writer.start_writing(self.epoch, self._sequence, ready=writer.recovered is not None)
         self._disk_writers.add(writer)
         self.retention.add_path(writer.path)
@@ -195,7 +201,10 @@ class LogWriter:
                 writer.buffer.add_camera()
 
     def close(self) -> None:
-        """Write and seal everything. Waits for a disk no longer than it may hang."""
+        """Write all records and seal all files.
+
+        A disk that hangs is given up after a time limit.
+        """
         self._disk_writers.close(self.recorder, self._sequence)
         self.retention.stop()
 
@@ -279,7 +288,7 @@ class LogWriter:
         self._update_retention_class(sub_stream_key(key))
 
     def set_sub_stream(self, key: CameraKey, *, is_recorded: bool) -> None:
-        """Store a camera's sub stream as long as its main stream, or only for analysis."""
+        """Set whether a sub stream gets its camera's retention, or is kept only for analysis."""
         if is_recorded:
             self._recorded_sub_streams.add(key)
         else:
@@ -313,7 +322,7 @@ class LogWriter:
         return state.session.session if state.session else None
 
     def untap(self, key: CameraKey, callback: PieceCallback) -> None:
-        """End a `tap`."""
+        """Stop calling a callback that `tap` has added."""
         state = self._camera_state(key.tenant, key.camera)
         state.callbacks = tuple(tap for tap in state.callbacks if tap != callback)
 
@@ -414,7 +423,7 @@ class LogWriter:
         return state
 
     def _next_sequence(self) -> int:
-        """A hybrid logical clock: close to the wall clock, but it never goes back (I9)."""
+        """The next record's sequence number: the wall time in µs, but always growing (I9)."""
         now = self._clock.wall_us()
         self._sequence = sequence = now if now > self._sequence else self._sequence + 1
         return sequence
@@ -474,7 +483,11 @@ class LogWriter:
             state.keep_us = self._retention_class(key)
 
     def _retention_class(self, key: CameraKey) -> int:
-        """The retention of a camera's file: its own, or the next longer of the eight in use."""
+        """The retention time of the file into which a camera is written.
+
+        It is the camera's own. If `MAX_RETENTION_CLASSES` others are in use, it is the next longer
+        one of those.
+        """
         if is_sub_stream(key) and (key := camera_of(key)) not in self._recorded_sub_streams:
             return ANALYSIS_KEEP_US
         retention_us = self._retentions.get(key, self._options.keep_us)

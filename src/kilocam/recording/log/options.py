@@ -14,7 +14,8 @@ class LogOptions:
     keep_us: int = 7 * 86_400 * SECOND_US
     """Retention of cameras without a `keep` of their own."""
     max_size: int | None = sys.maxsize
-    """Bytes of all files on all paths; None: `default_size_limit` on each disk."""
+    """Limit in bytes for all files on all paths. With None, `default_size_limit` limits each
+    disk."""
     seal_size: int = 256 << 20
     seal_age_us: int = 600 * SECOND_US
     ring_bytes: int = 64 << 20

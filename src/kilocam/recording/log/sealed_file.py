@@ -197,7 +197,7 @@ class SealedFile:
         return entries
 
     def is_whole(self, row: CameraRow) -> bool:
-        """Whether a camera has footage without a hole, by its row and also by its entries.
+        """Whether a camera's footage in this file has no gap, by both index row and entries.
 
         One changed bit cannot make both agree, so the rest of the index need not be read.
 

@@ -1,1 +1,1 @@
-"""Takes stored notifications to their receivers, so that none of these waits for another."""
+"""Delivers stored notifications, so that no receiver waits for another."""

@@ -1,4 +1,4 @@
-"""Shows in Health that the messages of a rule do not arrive, until one does."""
+"""Shows in Health that the messages of a notification rule do not arrive, until one does."""
 
 from dataclasses import dataclass, field
 
@@ -6,12 +6,13 @@ from kilocam.alerts.notifications.rules import NotificationRule, delivery_failur
 from kilocam.fleet import DocumentStore
 
 _VALID_S = 86_400.0
-"""A rule may have little to send, and its next success may be that of another server."""
+"""Health shows a failed delivery for this time at most. The rule may have little to send, and its
+next success may happen on another server."""
 
 
 @dataclass(slots=True)
 class DeliveryHealth:
-    """The rules whose last message from this process has failed."""
+    """Remembers the notification rules whose last message from this process has failed."""
 
     _failing: dict[str, dict[str, NotificationRule]] = field(default_factory=dict)
 
@@ -28,7 +29,7 @@ class DeliveryHealth:
             delivery_failure(tenant, ended).clear()
 
     async def forget_changed(self, tenant: str, documents: DocumentStore) -> None:
-        """End the failures of rules that were changed or removed, also through another server."""
+        """Clear the failures of notification rules that were changed or removed, on any server."""
         if not (failing := dict(self._failing.get(tenant, {}))):
             return
         stored = await documents.list(tenant, NotificationRule, list(failing))

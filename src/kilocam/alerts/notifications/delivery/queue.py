@@ -14,17 +14,22 @@ _SQL = load_queries("kilocam.alerts.notifications.delivery")
 
 _BATCH = 100
 _CLAIM_S, _RENEW_S = 12.0, 2.0
-"""If this process dies, its notifications are due again when their claims end."""
+"""How long this process's claim on a notification lasts, and how often it is renewed. If the
+process dies, its notifications are due again when their claims end."""
 _POLL_S = 1.0
-"""For retries, and for what another process has stored but not sent."""
+"""Interval for polling the database: it finds retries, and what another process stored but did not
+send."""
 
 
 class DeliveryQueue:
-    """Of one tenant and region. Results wait in memory while the database is away.
+    """Claims due notifications of one tenant and region from the database, and stores results.
+
+    Results wait in memory while the database is down.
 
     Attributes:
         news: set it when there is something to claim.
-        sending: by id, those whose claims are renewed. Those of a removed rule leave it.
+        sending: the notifications being sent, by id. Their claims are renewed; those of a removed
+            rule are dropped.
     """
 
     def __init__(self, database: TenantDatabase, tenant: str, region: str) -> None:
@@ -36,21 +41,28 @@ class DeliveryQueue:
 
     @property
     def is_idle(self) -> bool:
-        """Whether all that was claimed has its result in the database."""
+        """Whether nothing is being sent, all results are stored, and nothing is to be claimed."""
         return not (self.sending or self._unsaved or self.news.is_set())
 
     def note_progress(self, sent: Notification) -> None:
-        """Store at once that a receiver has it, so that a crash does not repeat the message."""
+        """Store which receivers have a notification, so that a crash does not repeat it."""
         self.sending[sent.id] = sent
         self._save(sent, _CLAIM_S)
 
     def settle(self, sent: Notification, retry_s: float | None) -> None:
-        """End an attempt; without `retry_s` there is no further one."""
+        """End an attempt to send a notification.
+
+        It is retried after `retry_s`, or never if None.
+        """
         self.sending.pop(sent.id, None)
         self._save(sent, retry_s)
 
     async def claim_due(self) -> list[tuple[Notification, str | None]]:
-        """Store results and renew claims; return due notifications with their corrected class."""
+        """Store results, renew claims, and claim the notifications that are due.
+
+        Each comes with the class to which a user has corrected its event: None without a
+        correction, empty if the event was dismissed.
+        """
         if time.monotonic() >= self._renew_at_s:
             for each in self.sending.values():
                 self._save(each, _CLAIM_S)

@@ -1,4 +1,4 @@
-"""Gives each receiver a line of its own."""
+"""Gives each receiver of notifications its own queue, so that a slow one delays no other."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -8,7 +8,8 @@ from weakref import WeakValueDictionary
 from kilocam.alerts.notifications.message import NotificationMessage
 
 _MAX_WAIT_S = 30.0
-"""For a turn. This limits the length of a line; the message then waits in the database."""
+"""How long a message waits for its turn at a receiver. After that it is retried from the database,
+which keeps the queue in memory short."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -17,13 +18,13 @@ class Receiver:
 
     name: str
     address: str = field(repr=False)
-    """Equal for all rules that send to it."""
+    """The receiver's URL or name. Messages of all rules to the same address share one queue."""
     send: Callable[[NotificationMessage], Awaitable[str]]
     at_once: int = 8
 
 
 class ReceiverLines:
-    """Limits the messages that are under way to each receiver, and to no two together."""
+    """Limits how many messages are under way to each receiver; there is no shared limit."""
 
     def __init__(self) -> None:
         self._lines = WeakValueDictionary[tuple[str, str], asyncio.Semaphore]()

@@ -1,1 +1,1 @@
-"""The one list of problems: who may learn of each, and the messages at its start and end."""
+"""Problems that Health lists: who may see each, and the messages at its start and end."""

@@ -1,4 +1,4 @@
-"""What the checks of Health find, and who may learn of it."""
+"""The findings of Health's checks, and which users may see each."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
@@ -11,19 +11,20 @@ from kilocam.core.failures import TASK_FAILING
 from kilocam.fleet import DEFAULT_TENANT, SYSTEM, Principal, Role
 
 UNCHECKED = "unchecked"
-"""The kind for something of which nothing is known now. It is neither well nor a problem."""
+"""The kind of finding for a part whose state is unknown now. It is neither well nor a problem."""
 OFF = "off"
-"""The kind for a part that this installation does not use."""
+"""The kind of finding for a part that this installation does not use."""
 _SILENCING = ("machine_away", "site_silent", "shard_away", "output_stopped")
-"""The subject of such a problem reports no other."""
+"""While a machine, site, shard or output has one of these problems, it cannot report its other
+ones. So those do not count as over."""
 
 
 class Audience(StrEnum):
-    """Who may learn of something. Owners are all but further tenants."""
+    """The users who may see a finding. `OWNING_` ones are of the installation's own tenant."""
 
     ALL = auto()
     VIEWERS = auto()
-    """Of all cameras, as are the operators."""
+    """Users who may see all cameras. `OPERATORS` and `ADMINISTRATORS` also need all cameras."""
     OPERATORS = auto()
     ADMINISTRATORS = auto()
     OWNING_VIEWERS = auto()
@@ -32,7 +33,7 @@ class Audience(StrEnum):
     INSTALLATION = auto()
 
     def includes(self, user: Principal) -> bool:
-        """Whether the user is one of them."""
+        """Whether a user belongs to this audience."""
         views, owns = user.cameras is None, user.tenant in (SYSTEM, DEFAULT_TENANT)
         operates = views and user.role in (Role.OPERATOR, Role.ADMIN)
         administers = operates and user.role is Role.ADMIN
@@ -50,36 +51,40 @@ class Audience(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HealthFinding:
-    """Something that is wrong, unknown or not in use."""
+    """One result of a Health check: something that is wrong, unknown or not in use."""
 
     kind: str
     area: str = ""
-    """Empty: that of its check."""
+    """The part of the installation, such as `cameras`. If empty, the check's own area is filled
+    in."""
     camera: str = ""
     cameras: frozenset[str] | None = None
-    """Those of a site. Users who see only other cameras do not learn of it."""
+    """For a site's problem: the site's cameras. Users who see none of them do not see the
+    finding."""
     subject: str = ""
     """The name of a site, a machine, a process, an output or a model."""
     others: int = 0
-    """Further tasks that fail for the same reason."""
+    """Number of further tasks that fail for the same reason."""
     cause: str = ""
     detail: str = ""
     event: str = ""
-    """The id of the event that a fault of a camera also is."""
+    """For a camera's fault: the id of the event that records it."""
     since_us: int | None = None
-    """None if the report does not tell; then the first check that found it counts."""
+    """When the problem began; None if its report does not say. The first check that found it counts
+    then."""
     usual_for_us: int = 0
-    """It counts as unchecked until it has lasted so long."""
+    """A state that is normal for a short while counts as unchecked until it has lasted this
+    time."""
     is_failure: bool = False
-    """A process reports it, and forgets it when it restarts."""
+    """Whether this is a failure that a process reports itself, and forgets when it restarts."""
     audience: Audience = Audience.ALL
-    """`ALL`: that of its check."""
+    """Who may see the finding. `ALL` is replaced by the audience of its check."""
     detail_audience: Audience = Audience.ALL
-    """Others get neither `subject` nor `detail`."""
+    """Who may see `subject` and `detail`; other users get the finding without them."""
 
     @property
     def key(self) -> str:
-        """Stays the same while the problem lasts."""
+        """Identifies the problem; it stays the same while the problem lasts."""
         return f"{self.kind}/{self.camera}/{self.subject}"
 
     @property
@@ -109,7 +114,10 @@ class HealthReport:
         return known + _without_consequences((e for e in distinct if e.is_failure), known)
 
     def may_last(self, earlier: HealthFinding) -> bool:
-        """Whether a problem is still there, perhaps behind another, or nothing is known of it."""
+        """Whether a problem found earlier may still exist.
+
+        It may if it is found again, if its part is unchecked, or if another problem hides it.
+        """
         areas = earlier.area, "machines" if earlier.is_failure else ""
         for each in (*self._by_camera[""], *self._by_camera[earlier.camera]):
             is_its_camera = bool(each.camera) and each.area == "cameras"
@@ -130,7 +138,7 @@ class HealthReport:
 def _without_consequences(
     failures: Iterable[HealthFinding], known: Sequence[HealthFinding]
 ) -> list[HealthFinding]:
-    """One cause is one problem: without failures that a known problem explains.
+    """Drop the failures that a known problem explains, so that one cause is one problem.
 
     Tasks that fail for the same reason become one finding.
     """

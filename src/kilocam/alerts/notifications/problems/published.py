@@ -9,7 +9,8 @@ from kilocam.core.problem_kinds import describe_problem
 from kilocam.fleet import Document, Principal, Role
 
 _MAX_LISTED = 30
-"""Home Assistant stores no history of attributes over 16 kB."""
+"""Maximum number of problems listed, as Home Assistant keeps no history of attributes over 16
+kB."""
 _RENEW_US = 5 * MINUTE_US
 
 
@@ -27,7 +28,7 @@ class PublishedProblems(Document):
 
     @classmethod
     def of(cls, tenant: str, report: HealthReport, now_us: int) -> Self:
-        """The most harmful come first."""
+        """Summarise a Health report for publishing, with the most harmful problems first."""
         shown = report.shown_to(Principal(tenant=tenant, role=Role.ADMIN, subject="server/health"))
         found = [each for each in shown if each.is_problem]
         found.sort(key=lambda each: describe_problem(each.kind).rank)

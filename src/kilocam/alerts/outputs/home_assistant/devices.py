@@ -35,29 +35,38 @@ from kilocam.core.settings import StreamSettings
 from kilocam.fleet import DEFAULT_TENANT
 
 MAX_CLASS_SENSORS = 50
-"""Of one camera: other programs can report any number of classes."""
+"""Maximum number of class sensors of one camera, as other programs can report any number of
+classes."""
 MAX_MESSAGES = 500
-"""Of one turn, roughly. So events do not wait until a thousand cameras are announced."""
+"""Roughly the most messages published in one turn, so that events do not wait until a thousand
+cameras are announced."""
 MAX_TAKEN_OVER = 30_000
-"""Entities of earlier runs that wait to be compared; a broker can make up any number."""
+"""Maximum number of entities from earlier runs that wait to be compared; a broker can make up any
+number."""
 _MAX_STATE_LENGTH = 255
-"""Home Assistant refuses longer ones."""
+"""Longest state of a sensor that Home Assistant accepts."""
 _PAYLOADS: Mapping[object, str] = {True: ON, False: OFF, None: UNKNOWN, "": UNKNOWN}
 
 
 class HomeDevices:
-    """The retained messages of one output. The camera "" stands for the tenant's own device."""
+    """Tracks an output's retained messages at the broker, and computes those to publish.
+
+    The camera "" stands for the tenant's own device.
+    """
 
     def __init__(self, stream: StreamSettings, availability_topic: str) -> None:
         self._stream = stream
         self._availability_topic = availability_topic
         self._pictures = {PICTURE: stream.pictures, LIVE: stream.live}
         self._class_sensors = defaultdict[str, set[HomeEntity]](set)
-        """By camera. They come with their first event, and stay."""
+        """For each camera, its sensors for single classes. Each is added at its first event, and
+        stays."""
         self._retained = defaultdict[str, dict[str, str | None]](dict)
-        """By camera and topic: what the broker has. None: unknown, or a picture."""
+        """By camera and topic: the retained payload at the broker; None if it is unknown or a
+        picture."""
         self._compared: dict[str, object] = {}
-        """By camera: what its retained messages were made of."""
+        """For each camera, the state from which its messages were last computed, to skip it if
+        unchanged."""
         self._taken_over = Counter[str]()
         self._taken_over_count = 0
 

@@ -11,12 +11,15 @@ from kilocam.alerts.outputs.home_assistant.entities import MAX_CONFIG_BYTES, par
 from kilocam.core.settings import StreamSettings
 
 _MAX_DEVICES = 20_000
-"""A broker can make up any number."""
+"""Maximum number of devices to subscribe to, because a broker can make up any number."""
 _DEVICES_PER_TURN = 50
 
 
 class EntityDiscovery:
-    """The subscriptions of one output; `has_output` tells whether its tenant has one of a name."""
+    """Finds an output's entities at the broker by subscribing to their discovery topics.
+
+    `has_output` tells whether the tenant has an output of a given name.
+    """
 
     def __init__(self, stream: StreamSettings, has_output: Callable[[str], bool]) -> None:
         self._stream = stream
@@ -29,10 +32,11 @@ class EntityDiscovery:
         self.is_shared = False
         """Whether another output of the tenant has announced entities at this broker."""
         self._is_subscribed: dict[str, bool] = {}
-        """By device."""
+        """For each device found, whether its discovery topics are subscribed to on this
+        connection."""
 
     def reset(self) -> None:
-        """Begin with a new connection."""
+        """Forget the subscriptions, because a new connection has none."""
         self._is_subscribed = dict.fromkeys(self._is_subscribed, False)
 
     def take_filters(self) -> list[str]:
@@ -42,7 +46,7 @@ class EntityDiscovery:
         return [f"{self._prefix}/+/{id_}/+/config" for id_ in devices[:_DEVICES_PER_TURN]]
 
     def may_take_over(self, topic: str, payload: bytes) -> bool:
-        """Note a discovery message; returns whether this output answers for its entity."""
+        """Note a discovery message; return whether this output is responsible for its entity."""
         if len(payload) > MAX_CONFIG_BYTES or not parse_config(self._stream, topic, payload):
             return False
         device = topic.split("/")[-3]
@@ -56,6 +60,6 @@ class EntityDiscovery:
         return self._is_subscribed.get(device, False)
 
     def _owner(self, payload: bytes) -> str:
-        """The name of the output in `kilocam/TENANT/NAME/status`."""
+        """The name of the output that announced an entity, from its availability topic."""
         status = str(json.loads(payload).get("availability_topic", ""))
         return status.removeprefix(f"kilocam/{self._stream.tenant}/").removesuffix("/status")

@@ -40,7 +40,7 @@ GROUP_SENSORS = (
     HomeEntity("animal", "animal", "occupancy"),
     HomeEntity(SOUND, SOUND, "sound"),
 )
-"""Each path is also the word with which a search finds the sensor's events."""
+"""The sensors for groups of classes. Each one's path is also the search word for its events."""
 ANY_FAULT = HomeEntity("fault", "fault", "problem")
 FAULT_SENSORS: dict[str, HomeEntity] = {
     label: HomeEntity(f"fault/{label}", label.replace("_", " "), "problem")
@@ -52,7 +52,8 @@ NOTIFICATIONS = HomeEntity("notifications", "notifications", platform="switch")
 AWAY = HomeEntity("away", "away", platform="switch")
 PROBLEM = HomeEntity("problem", "problem", "problem")
 ALARM_SOUND_PATHS = (f"{SOUND}/breaking-glass", f"{SOUND}/smoke-alarm")
-"""Their sensors come with the microphone, because automations are written before the first fire."""
+"""Sensors that every camera with audio gets at once, not at their first event: automations are
+written before the first fire."""
 PARCEL = HomeEntity("parcel", "last parcel", platform="sensor", options=(DELIVERED, TAKEN))
 PARCEL_SENSORS = {each: HomeEntity(f"parcel/{each}", f"parcel {each}") for each in PARCEL.options}
 FACE_SENSORS = {
@@ -63,12 +64,12 @@ FACE_NAME = HomeEntity("face/name", "name of person", platform="sensor")
 
 
 def may_be_retained(topic: str) -> bool:
-    """Whether the broker may store a message. A name would outlast the removal of its person."""
+    """Whether the broker may retain a topic. Names must be erasable, live pictures fresh."""
     return not topic.endswith(f"/{FACE_NAME.path}") and topic.split("/")[3:] != [LIVE.path]
 
 
 def person_path(person_id: str) -> str:
-    """Stands among the paths of a camera's sensors while an enrolled person is there."""
+    """The pseudo sensor path that is on while this enrolled person is at a camera."""
     return f"{FACE_NAME.path}/{person_id}"
 
 
@@ -96,7 +97,7 @@ def class_sensor(path: str) -> HomeEntity | None:
 
 @dataclass(frozen=True, slots=True)
 class HomeDevice:
-    """A camera, or without one the tenant itself."""
+    """A device in Home Assistant: a camera or, if `camera` is empty, the tenant itself."""
 
     tenant: str
     camera: str = ""
@@ -111,7 +112,7 @@ class HomeDevice:
 
     @property
     def problems_topic(self) -> str:
-        """That of the attributes of `PROBLEM`."""
+        """The topic with the list of problems, which is the attributes of the entity `PROBLEM`."""
         return f"kilocam/{self.tenant}/problems"
 
     def config_topic(self, entity: HomeEntity, prefix: str) -> str:

@@ -13,14 +13,15 @@ from kilocam.core.failures import LastingFailure
 from kilocam.core.types.camera_rules import Redactions
 
 PAUSE_S = 2.0
-"""Between two pictures of a camera."""
+"""Minimum time between two pictures of one camera's last event."""
 QUICK_TRIES = 10
 MAX_PAUSE_S = 600.0
-"""Footage of a site may come hours after its event. So later tries go on, ever more rarely."""
+"""Longest pause between attempts to read an event's picture. A site's footage may come hours after
+its event, so attempts go on."""
 RECHECK_S = 3600.0
-"""A picture leaves the broker after this time at the latest, once its footage is deleted."""
+"""A published picture is checked again at this interval, and removed if its footage was deleted."""
 LIVE_PAUSE_S, QUIET_LIVE_PAUSE_S = 1.0, 5.0
-"""Between two live pictures, while a sensor of the camera is on and while none is."""
+"""Time between two live pictures: while one of the camera's sensors is on, and while none is."""
 _POLL_S = 0.2
 _FAILURE_VALID_S = 600.0
 _log = logging.getLogger(__name__)
@@ -30,11 +31,11 @@ _log = logging.getLogger(__name__)
 class _CameraPicture:
     masks: Redactions
     delivered: EventMoments | None = None
-    """The newest event; a read replica may not have it yet."""
+    """The newest event that the output has sent; a read replica may not have it yet."""
     shown: EventMoments | None = None
     is_wanted: bool = True
     failures: int = 0
-    """Since the last change of an event."""
+    """Number of failed attempts to read the picture since the event last changed."""
     tried_s: float = 0.0
 
     @property
@@ -45,7 +46,10 @@ class _CameraPicture:
 
 
 class LastPictures:
-    """The pictures of one connection; `publish` takes a camera and its JPEG, or none."""
+    """Publishes the picture of each camera's last event over one connection.
+
+    `publish` takes a camera and its JPEG; empty bytes remove the picture.
+    """
 
     def __init__(self, home: Home, publish: Callable[[str, bytes], Awaitable[None]]) -> None:
         self._home = home
@@ -53,7 +57,7 @@ class LastPictures:
         self._cameras: dict[str, _CameraPicture] = {}
 
     def follow(self, cameras: Mapping[str, HomeCamera]) -> None:
-        """Begin again for each camera that is new or has other masks."""
+        """Set the cameras. One that is new or has other masks gets its picture published anew."""
         before, self._cameras = self._cameras, {}
         for id_, camera in cameras.items():
             is_same = id_ in before and before[id_].masks == camera.masks
@@ -69,7 +73,7 @@ class LastPictures:
                 picture.delivered = EventMoments(item.start_us, item.best_us)
 
     async def run(self) -> None:
-        """Work until cancelled, for half of the time at most."""
+        """Publish pictures until cancelled, pausing after each for as long as it took."""
         while True:
             for id_, picture in self._cameras.items():
                 begun_s = time.monotonic()
@@ -107,7 +111,9 @@ class LastPictures:
 
 
 class LivePictures:
-    """The live pictures of one connection; `publish` takes a camera and its JPEG, or none.
+    """Publishes each camera's live picture over one connection.
+
+    `publish` takes a camera and its JPEG; empty bytes remove the picture.
 
     Attributes:
         cameras: those that get pictures.
@@ -120,7 +126,7 @@ class LivePictures:
         self.active: Mapping[str, Collection[str]] = {}
 
     async def run(self) -> None:
-        """Work until cancelled, for a quarter of the time at most."""
+        """Publish live pictures until cancelled, working at most a quarter of the time."""
         tried_s: dict[str, float] = {}
         while True:
             tried_s = {id_: tried_s.get(id_, -QUIET_LIVE_PAUSE_S) for id_ in self.cameras}
@@ -134,7 +140,7 @@ class LivePictures:
             await asyncio.sleep(_POLL_S)
 
     async def _take(self, id_: str) -> bytes:
-        """An empty message keeps Home Assistant from showing an old picture as live."""
+        """A camera's live JPEG; empty after a failure, so that no old picture is shown as live."""
         try:
             return await self._home.picture(id_, None)
         except Exception as error:  # noqa: BLE001 - one camera must not end the task of all

@@ -38,7 +38,7 @@ def is_shown(label: str, source: object) -> bool:
 
 
 class SensorStates:
-    """The events that keep sensors on."""
+    """Remembers recent events, and computes from them which sensors are on."""
 
     def __init__(self) -> None:
         self._until_us: dict[tuple[str, str], dict[str, int]] = {}

@@ -12,7 +12,8 @@ from kilocam.core.files import write_atomic
 log = logging.getLogger(__name__)
 
 AUTHORITY = "authority"
-"""In place of a fingerprint: the camera had a certificate that the system trusts."""
+"""Stored in place of a fingerprint if a certificate authority that the system trusts signed the
+camera's certificate."""
 
 
 class CertificatePins:
@@ -30,7 +31,7 @@ class CertificatePins:
         self._unsaved: dict[tuple[str, int], str] = {}
 
     async def get(self, address: tuple[str, int]) -> str:
-        """A fingerprint or `AUTHORITY`; empty for a new camera.
+        """The pin of a camera: a fingerprint or `AUTHORITY`; empty for a new camera.
 
         Raises:
             ConnectFailed: the pin cannot be read. Any certificate would be accepted otherwise.

@@ -34,7 +34,7 @@ class TransportChoice:
         has_port: bool,
         allows_udp: bool,
     ) -> Result:
-        """Try the transports in turn, as long as a failure is one of the transport.
+        """Try the transports in turn, until one works or the failure is not the transport's fault.
 
         Args:
             attempt: connects with one transport.
@@ -79,14 +79,17 @@ class TransportChoice:
         return []
 
     def report_end(self, *, had_packets: bool) -> None:
-        """A session has ended. If nothing ever arrived, the next transport gets its turn."""
+        """Note a session's end.
+
+        If no session ever had packets, the next transport is tried first.
+        """
         self._has_worked = self._has_worked or had_packets
         if not self._has_worked:
             self._order.append(self._order.pop(0))
 
 
 def _summary(failures: dict[Transport, ConnectFailed]) -> ConnectFailed:
-    """The first failure, with the other transports that were tried."""
+    """Combine the failures of all transports: the first one, and a list of those tried."""
     first, *others = failures.values()
     if not others:
         return first

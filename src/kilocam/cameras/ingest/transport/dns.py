@@ -19,10 +19,11 @@ NEW_NAME_TIMEOUT_S = 5.0
 KNOWN_NAME_TIMEOUT_S = 1.0
 """Timeout for a known name. After it the last known address is used."""
 MAX_LOOKUPS = 256
-"""Lookups at the same time; further names wait."""
+"""Maximum number of DNS lookups at the same time; further names wait."""
 MAX_KNOWN_NAMES = 10_000
 _NO_SUCH_NAME = (socket.EAI_NONAME, socket.EAI_NODATA)
-"""Answers that the name does not exist. All others are problems of the network or the server."""
+"""The resolver's error codes that mean "this name does not exist". All others are problems of the
+network or the name server."""
 
 Address = tuple[int, tuple[str | int | bytes, ...]]
 """Address family, and the address for `connect`."""

@@ -13,7 +13,10 @@ _READS_AT_ONCE = 4
 
 
 class Layer:
-    """Converts the bytes of the link below it."""
+    """Base class of TLS, tunnels, UDP and SRTP: acts like a socket, on top of another link.
+
+    Subclasses decode the bytes received from the link below, and encode those sent to it.
+    """
 
     def __init__(self, below: Link) -> None:
         self._below = below
@@ -40,7 +43,7 @@ class Layer:
         return self._below.send(data)
 
     def _read(self, scratch: memoryview) -> bool:
-        """Add to the ready data; return whether the link below may have more."""
+        """Read and decode once from the link below; return whether it may have more data."""
         try:
             count = self._below.recv_into(scratch)
             self._has_ended = not count
@@ -53,9 +56,10 @@ class Layer:
         return count == len(scratch)
 
     def recv_into(self, buffer: memoryview) -> int:
-        """As for a socket: 0 at the end, `BlockingIOError` without data.
+        """Read decoded data like a socket: 0 at the end, `BlockingIOError` if there is none yet.
 
-        Decoded data is shorter, so this reads on. Callers take a short read for an empty socket.
+        It reads the link below several times to fill the buffer. Decoding shrinks the data, and
+        callers take a buffer that is not full to mean that nothing more is waiting.
         """
         for _ in range(_READS_AT_ONCE):
             if len(self._ready) >= len(buffer) or self._has_ended or not self._read(buffer):

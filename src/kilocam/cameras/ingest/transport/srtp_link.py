@@ -6,7 +6,8 @@ from kilocam.cameras.ingest.transport.links import Layer, Link
 from kilocam.media.rtsp import RTCP, Demultiplexer, Frame, Message, SrtpChannels, SrtpCipher, frame
 
 MAX_REJECTED = 200
-"""After so many invalid packets in a row the key is wrong; a new session brings the right one."""
+"""After this number of undecryptable packets in a row, the key counts as wrong and the link ends. A
+new session brings the right key."""
 
 
 class _Medium:
@@ -15,10 +16,11 @@ class _Medium:
     def __init__(self, setup: SrtpChannels) -> None:
         self.sender = SrtpCipher(setup.own_key, sending=True)
         self.is_encrypted = setup.is_required
-        """Some cameras name a key, but do not encrypt."""
+        """Whether unencrypted packets are refused. It starts false for cameras that name a key but
+        may not use it, and becomes true with the first encrypted packet."""
         self._receivers = [SrtpCipher(key, sending=False) for key in setup.camera_keys]
         self.rejected = 0
-        """Invalid packets since the last valid one."""
+        """Number of packets that could not be decrypted since the last one that could."""
 
     def decrypt(self, packet: bytes) -> bytes | None:
         for receiver in self._receivers:

@@ -78,7 +78,7 @@ def _reason(error: ssl.SSLError) -> str:
 
 @cache
 def _context(authorities: ssl.DefaultVerifyPaths | None) -> ssl.SSLContext:
-    """Verifies with the system's authorities, or with None not at all."""
+    """A TLS context that verifies with the system's authorities; with None it verifies nothing."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     if authorities is None:
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE

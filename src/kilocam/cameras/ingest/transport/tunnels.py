@@ -101,7 +101,7 @@ class HttpTunnel(Layer):
 
 
 class WebSocketTunnel(Layer):
-    """A WebSocket whose messages carry the byte stream; their borders mean nothing."""
+    """RTSP through a WebSocket. The messages are joined into one byte stream."""
 
     def __init__(self, below: Link, protocol: ClientProtocol, rest: bytes) -> None:
         super().__init__(below)
@@ -172,7 +172,10 @@ async def open_websocket(target: TunnelTarget) -> WebSocketTunnel:
 async def _get(
     target: TunnelTarget, fields: list[tuple[str, str]], wanted: int
 ) -> tuple[Link, bytes, bytes]:
-    """The link, the head of the response and the bytes after it. A challenge is answered once."""
+    """Send a tunnel's GET; return the link, the response's head and the bytes after it.
+
+    After a 401 the request is sent once more, with credentials.
+    """
     for may_sign in (True, False):
         link = await target.open_link()
         with undo_on_error(link.close):

@@ -26,17 +26,19 @@ from kilocam.media.rtsp import (
 )
 
 RECEIVE_BUFFER_BYTES = 4 << 20
-"""The kernel doubles it, and limits it by `net.core.rmem_max`. It uses only what is filled."""
+"""Requested size of a UDP socket's receive buffer. The kernel limits it by `net.core.rmem_max` and
+doubles it. Only the filled part uses memory."""
 MAX_DATAGRAM_BYTES = 65_535
-"""Tapo cameras send datagrams of 10 kB."""
+"""Size of one read from a UDP socket. It exceeds the usual MTU, as Tapo cameras send 10 kB."""
 MIN_INTERVAL_US = 10_000
 MAX_INTERVAL_US = 200_000
 _BURST_BYTES_PER_US = 20
-"""How fast a key frame at 100 Mbit/s fills a buffer, in which a full packet takes 2.3 kB."""
+"""How fast a key frame sent at 100 Mbit/s fills the kernel's receive buffer, in which a full packet
+takes 2.3 kB."""
 _DATAGRAMS_PER_READ = 4096
 _PORT_ATTEMPTS = 50
 _SO_MEMINFO = 55
-"""Linux: the memory of a socket, with the number of dropped packets as ninth value."""
+"""The Linux socket option for memory statistics; its ninth value counts dropped packets."""
 _MEMINFO = struct.Struct("=32xI")
 _REPORTS_PER_MINUTE = 12
 _WAIT_S = 0.01
@@ -103,7 +105,7 @@ class UdpPorts:
         return udp
 
     def punch(self, server_ports: Mapping[int, int]) -> None:
-        """Send a packet to each new port of the camera, which opens NAT and firewalls for it."""
+        """Send a packet to each new port of the camera, to open NAT and firewalls for it."""
         for channel, remote in server_ports.items():
             if not self.by_channel[channel].remote:
                 self.by_channel[channel].remote = remote
@@ -155,7 +157,7 @@ class UdpLink(Layer):
 
     @property
     def lost_packets(self) -> int:
-        """RTP packets of all tracks that did not arrive in time."""
+        """Number of RTP packets of all tracks that did not arrive in time."""
         return sum(port.packets.lost for port in self._by_channel.values())
 
     @property
@@ -228,7 +230,7 @@ class UdpLink(Layer):
                 add(packet, now_us)
 
     def _decode(self, data: memoryview) -> bytes:
-        """Only whole messages of the RTSP connection may stand between the frames."""
+        """Keep only the RTSP messages from the control connection; frames on it are dropped."""
         events = self._incoming.feed(bytes(data))
         return b"".join(event.data for event in events if isinstance(event, Message))
 
@@ -242,7 +244,10 @@ class UdpLink(Layer):
         return messages
 
     async def wait_readable(self) -> None:
-        """Wait a moment: held packets become ready by time alone."""
+        """Sleep briefly.
+
+        No socket event helps here, as reordered packets become ready by timeout.
+        """
         await asyncio.sleep(_WAIT_S)
 
     def getsockopt(self, level: int, option: int) -> int:
@@ -256,7 +261,7 @@ class UdpLink(Layer):
 
 
 def _dropped(udp: socket.socket) -> int:
-    """Datagrams for which the kernel had no room; 0 where it does not tell."""
+    """Number of datagrams that the kernel dropped from a full buffer; 0 if it does not tell."""
     try:
         return int(_MEMINFO.unpack(udp.getsockopt(socket.SOL_SOCKET, _SO_MEMINFO, 36))[0])
     except OSError, struct.error:

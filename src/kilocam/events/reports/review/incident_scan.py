@@ -1,7 +1,8 @@
 """Finds the newest incidents of a selection, and reads only the events near them.
 
-Each round takes the cameras and times of the newest events, reads the events around these, and
-groups them. All incidents down to the round's horizon are then known.
+The scan goes back in time in rounds. Each round takes the cameras and times of the next newest
+events, reads the events around these, and groups them. All incidents after the oldest of these
+times, the round's horizon, are then known.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -20,23 +21,27 @@ from kilocam.events.search.incidents import CONTEXT_US, STEP_US, split_incidents
 _EVENTS_PER_STEP = 10
 _MAX_EVENTS = 20_000
 _MAX_STEPS = 1000
-"""Limits of one round."""
+"""One round of the scan reads at most `_MAX_EVENTS` events and this number of ten-minute steps."""
 
 
 _MAX_REGIONS = 32
-"""Each costs a query."""
+"""Maximum number of parts into which a selection is divided, because each costs a query."""
 
 
 @dataclass(frozen=True, slots=True)
 class EarlierScan:
-    """Where a scan has found unseen events. All others from `from_us` on were seen at `as_of`."""
+    """The result of an earlier scan for unseen incidents, which spares the next scan most reading.
+
+    `unseen` has what it found. All other events from `from_us` on were marked as seen at the
+    transaction `as_of`.
+    """
 
     as_of: int
     from_us: int
     unseen: Sequence[CameraRange]
 
     def narrow(self, region: Selection) -> Iterator[Selection]:
-        """The part of a region in which only changes need to be read, and the part before."""
+        """Split a part of a selection at `from_us`: after it, only changed events need reading."""
         if self.from_us < region.to_us:
             from_us = max(region.from_us, self.from_us)
             yield replace(region, from_us=from_us, changed_since=self.as_of)
@@ -45,7 +50,10 @@ class EarlierScan:
 
 
 async def find_unseen_regions(transaction: Transaction, selection: Selection) -> list[Selection]:
-    """Divide a selection, and raise `since` where a mark allows it; the newest times first."""
+    """Divide a selection into the parts that may have unseen events, the newest first.
+
+    Where a "mark all as seen" covers a part, only events that arrived after the mark are selected.
+    """
     span = selection.tenant, selection.from_us, selection.to_us
     marks = await transaction.fetch(SQL["whole_marks"], *span, sorted(selection.zones) or None)
     if not selection.labels and any(mark["classes"] for mark in marks):
@@ -62,7 +70,7 @@ async def find_unseen_regions(transaction: Transaction, selection: Selection) ->
 
 
 def _divide(region: Selection, mark: Row) -> Iterator[Selection]:
-    """The part of a region that a mark covers, and the parts around it."""
+    """Split a part of a selection into what a "seen" mark covers, and what lies around that."""
     from_us, to_us = max(region.from_us, mark["start_us"]), min(region.to_us, mark["end_us"])
     cameras = region.cameras.intersection(mark["cameras"])
     labels = region.labels.intersection(mark["classes"] or region.labels)
@@ -126,7 +134,10 @@ async def has_events(transaction: Transaction, selection: Selection) -> bool:
 async def load_parts(
     transaction: Transaction, selection: Selection, ranges: Iterable[CameraRange]
 ) -> list[IncidentPart]:
-    """Incidents around some ranges, newest first; those that end in a range are complete."""
+    """Load the incidents of single cameras around some time ranges, newest first.
+
+    Those that end within a range are complete.
+    """
     around = [
         CameraRange(camera, span.start_us, span.end_us)
         for camera, of_camera in groupby(sorted(ranges), key=itemgetter(0))
@@ -168,7 +179,10 @@ async def _newest_steps(
     horizon: Position,
     event_count: int,
 ) -> tuple[list[Position], Position]:
-    """The last event of each camera and step, newest first, and down to where none is missing."""
+    """The last event of each camera and ten-minute step, newest first, and the horizon.
+
+    The horizon is the position down to which this list is complete.
+    """
     steps: list[Position] = []
     for region in regions:
         if region.to_us <= horizon[0] or region.from_us > before[0]:

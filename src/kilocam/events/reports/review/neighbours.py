@@ -7,11 +7,13 @@ from kilocam.core.names import NamedCamera
 from kilocam.events.reports.review.types import IncidentPart
 
 MAX_GROUP = 8
-"""Cameras of a larger group need not be near each other."""
+"""Cameras count as neighbours if they share a group of at most this size. Those of a larger group
+need not be near each other."""
 MAX_PARTS = 4
-"""A card shows a picture of each."""
+"""Maximum number of parts in a joined incident, because its card shows a picture of each."""
 _MAX_VISIT_US = 180_000_000
-"""Longer incidents stay alone: a busy street must not swallow the one visit at the back door."""
+"""A longer incident is never joined with a neighbour's: a busy street must not hide the one visit
+at the back door."""
 _MAX_WALK_US = 30_000_000
 
 
@@ -28,7 +30,9 @@ def find_neighbours(cameras: Iterable[NamedCamera]) -> dict[str, frozenset[str]]
 def join_neighbours(
     parts: Sequence[IncidentPart], neighbours: Mapping[str, frozenset[str]], limit: int
 ) -> tuple[list[list[IncidentPart]], int]:
-    """About `limit` incidents from parts, newest first, and the number of parts in them.
+    """Join the incidents of neighbouring cameras into about `limit` incidents, newest first.
+
+    Also returns the number of parts that were used.
 
     Parts with the same position stay together, because no cursor can point between them.
     """

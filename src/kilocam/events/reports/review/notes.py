@@ -1,4 +1,4 @@
-"""What the digests of some days say about a list of incidents."""
+"""Finds the times in which Review may lack incidents, from faults, gaps and the daily digests."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
@@ -16,7 +16,8 @@ from kilocam.events.reports.review.types import CameraRange
 from kilocam.fleet.access import Caller
 
 _FAULT_MARGIN_US = 60_000_000
-"""A fault and its gap do not begin and end at the same moment."""
+"""A fault explains a gap even if it is shorter by this time: the two are not noticed at the same
+moment."""
 _MIN_COSTLY_EVENTS = 20_000
 _COSTLY_CACHE_US = 600_000_000
 _MAX_CACHED = 20
@@ -24,7 +25,7 @@ _MAX_CACHED = 20
 
 @dataclass(frozen=True, slots=True)
 class BlindTime:
-    """A time in which a share of a camera's incidents may be missing."""
+    """A time range in which a camera was not fully analysed; `share` of it is missing."""
 
     camera: str
     from_us: Micro
@@ -41,7 +42,7 @@ class ReviewDigests:
         self._cache = Cache[tuple[object, ...], Digest](_MAX_CACHED)
 
     async def load(self, caller: Caller, zone: tzinfo, days: Iterable[date]) -> list[Digest]:
-        """The digests of those days that have begun and are stored."""
+        """Load the digests of these days, except for future days and those no longer stored."""
         found, version = [], await self._digests.version(caller.tenant)
         for day in days:
             key = caller.tenant, zone, day, caller.narrow(())
@@ -60,11 +61,11 @@ def find_blind_times(
     short_gaps: Sequence[tuple[CameraRange, float]],
     cameras: frozenset[str],
 ) -> list[BlindTime]:
-    """Faults, and what analysis lacks for other reasons."""
+    """The times in which cameras were not analysed: faults, and gaps that no fault explains."""
     by_camera = group_values((fault.camera, fault) for _, fault in faults)
 
     def is_explained(each: BlindTime) -> bool:
-        """Whether one fault lasted for as much of its time as is missing."""
+        """Whether a single fault of the camera accounts for the missing part of this time."""
         missing_us = (each.to_us - each.from_us) * (1 if each.cause == "skipped" else each.share)
         return any(
             min(fault.to_us, each.to_us) - max(fault.from_us, each.from_us)

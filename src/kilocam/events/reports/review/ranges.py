@@ -23,7 +23,7 @@ async def fetch_in_ranges(
     ranges: Sequence[CameraRange],
     *more: object,
 ) -> list[Row]:
-    """Run a query with the fragment `in_ranges`; `more` are its parameters from $13."""
+    """Run a query that reads events in camera ranges. `more` are its parameters from $13 on."""
     if not ranges:
         return []
     columns = zip(*ranges, strict=True)

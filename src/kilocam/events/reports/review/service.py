@@ -39,25 +39,29 @@ _BLINDING_FAULTS = ("offline", "frozen", "black", "covered")
 _MAX_FAULTS = 2000
 _MIN_GAP_US = MINUTE_US
 _PENDING_US = 5 * MINUTE_US
-"""Later windows may still wait for analysis."""
+"""Missing windows of this most recent time are no gap, as they may still wait for analysis."""
 _MAX_SHORT_HOURS = 50
-"""All their windows are read."""
+"""Maximum number of incomplete hours that are searched for gaps, which reads all their windows."""
 _MAX_CHANGES, _MAX_UNDESCRIBED = 5000, 100
 _ANY_ARRIVAL = 2**62
 _MAX_SCANS = 256
 _SCAN_LIFETIME_US = 5 * MINUTE_US
-"""A zone that is applied to the past does not count as a change of its events."""
+"""How long the result of a scan is reused. It must expire, because applying a zone to past events
+does not count as a change of them."""
 
 
 class ReviewService:
-    """Incidents and their marks; all methods raise `EventsUnavailable` without the database."""
+    """Lists incidents and marks them as seen. Methods raise `EventsUnavailable` in an outage."""
 
     def __init__(self, database: TenantDatabase) -> None:
         self._database = database
         self._scans = Cache[tuple[object, ...], EarlierScan](_MAX_SCANS)
 
     async def present_state(self, tenant: str, from_us: int) -> tuple[int, list[str]]:
-        """The present `as_of`, and the cameras with windows since a time, removed or not."""
+        """The current transaction number for `as_of`, and the cameras with recent windows.
+
+        These are the cameras with windows since a day before `from_us`, also removed ones.
+        """
         async with custom_plan_transaction(self._database, tenant) as transaction:
             rows = await transaction.fetch(_EVENT_SQL["cameras"], tenant, from_us - DAY_US)
             return await transaction.fetchval(_EVENT_SQL["now_at"]), [row["camera"] for row in rows]
@@ -110,7 +114,10 @@ class ReviewService:
     async def cards_at(
         self, tenant: str, starts: Collection[tuple[str, int]]
     ) -> list[IncidentCard]:
-        """The same without filters, and each of one camera."""
+        """The incidents that hold the events with these cameras and starts.
+
+        No filter applies, and incidents of neighbouring cameras are not joined.
+        """
         if not starts:
             return []
         cameras, times = zip(*starts, strict=True)
@@ -126,7 +133,7 @@ class ReviewService:
     async def cards_of_events(
         self, tenant: str, events: Sequence[str], cameras: Sequence[str]
     ) -> dict[str, IncidentCard]:
-        """The same by the ids of events, if they are of these cameras (empty: all)."""
+        """The incident of each of these events, by event id. Empty `cameras` allows all cameras."""
         named = events, earliest_row_us(events), cameras or None
         rows = await fetch_planned_rows(self._database, SQL["starts"], tenant, *named)
         starts = {row["id"]: (row["camera"], row["start_us"]) for row in rows}
@@ -134,7 +141,10 @@ class ReviewService:
         return {id_: e for id_, at in starts.items() for e in cards if e.parts[0].includes(*at)}
 
     async def list_undescribed(self, tenant: str, since: int) -> tuple[set[tuple[str, int]], int]:
-        """Starts for `cards_at` among the objects that have changed, and the next `since`."""
+        """Find moving objects without a caption that changed since the transaction `since`.
+
+        Returns their cameras and starts, for `cards_at`, and the `since` for the next call.
+        """
         async with custom_plan_transaction(self._database, tenant) as transaction:
             present = await transaction.fetchval(_EVENT_SQL["now_at"])
             limits = _MAX_CHANGES, _MAX_UNDESCRIBED
@@ -165,7 +175,7 @@ class ReviewService:
         return len(incidents), after is not None
 
     async def has_incidents(self, selection: Selection) -> bool:
-        """Whether a list would show any."""
+        """Whether the selection has at least one incident."""
         async with custom_plan_transaction(self._database, selection.tenant) as transaction:
             found = await has_events(transaction, selection)
             if found and selection.only_unseen:
@@ -175,7 +185,7 @@ class ReviewService:
     async def events(
         self, selection: Selection, ranges: Sequence[CameraRange], page: range, *, seen: bool
     ) -> list[Event]:
-        """Some of an incident's events, in order of time."""
+        """One page of an incident's events, in order of time."""
         async with custom_plan_transaction(self._database, selection.tenant) as transaction:
             rows = await fetch_in_ranges(
                 transaction, "events_of_ranges", selection, ranges, seen, page.start, len(page)
@@ -198,7 +208,10 @@ class ReviewService:
     async def short_gaps(
         self, selection: Selection, added_us: Mapping[str, int]
     ) -> list[tuple[CameraRange, float]]:
-        """The gaps that are no whole hours, since each camera was added, and in imports.
+        """Gaps in analysis that are shorter than an hour, each with the share that is missing.
+
+        They are searched since each camera was added, and in imported footage. The share is 1,
+        except for a site's camera: only hourly counts of its windows are stored here.
 
         Each has its missing share: 1, or that of a site's hour, of which only counts are here.
         """
@@ -225,7 +238,10 @@ class ReviewService:
         *,
         seen: bool = True,
     ) -> None:
-        """Mark the selected events in some ranges, or else all as seen; `id_` is for `undo`."""
+        """Mark the selected events in `ranges` as seen or unseen; without ranges, all as seen.
+
+        `id_` names the mark, for `undo`.
+        """
         is_whole = ranges is None
         if ranges is None:
             ranges = [CameraRange(e, selection.from_us, selection.to_us) for e in selection.cameras]
@@ -254,7 +270,7 @@ class ReviewService:
         *,
         seen: bool,
     ) -> None:
-        """Mark single events, if they are of these cameras (empty: all)."""
+        """Mark single events as seen or unseen. Empty `cameras` allows all cameras."""
         named = events, earliest_row_us(events), cameras or None
         async with custom_plan_transaction(self._database, tenant) as transaction:
             await transaction.execute(SQL["put_event_marks"], tenant, *named, id_, seen, actor)
@@ -262,7 +278,10 @@ class ReviewService:
     async def seen_events(
         self, tenant: str, events: Sequence[str], cameras: Sequence[str]
     ) -> dict[str, str]:
-        """The actor for those of some events that are seen, and of these cameras (empty: all)."""
+        """For each of these events that is marked as seen, who marked it, by event id.
+
+        Empty `cameras` allows all cameras.
+        """
         named = events, earliest_row_us(events), cameras or None
         rows = await fetch_planned_rows(self._database, SQL["seen_events"], tenant, *named)
         return {row["id"]: row["seen_by"] for row in rows if row["seen_by"]}
@@ -274,7 +293,7 @@ class ReviewService:
 
 
 def _read_event(row: Row) -> Event:
-    """A thing that has also stood gets the times of its move in this incident."""
+    """The event of a row. One with several moves gets the times of its move in this incident."""
     return move_at(event_from_row(row), row["began_us"])
 
 
@@ -288,7 +307,7 @@ async def _load_cards(
     incidents: Sequence[Sequence[IncidentPart]],
     main: Event | None = None,
 ) -> list[IncidentCard]:
-    """An incident that was marked or withdrawn since the scan is left out."""
+    """Load the cards of incidents, without those that were marked or withdrawn since the scan."""
     parts = [part for incident in incidents for part in incident]
     ranges = [CameraRange(each.camera, each.start_us, each.last_us + 1) for each in parts]
     seen = [each.is_seen for each in parts]
@@ -302,7 +321,10 @@ async def _load_cards(
 
 
 def _story(rows: Sequence[Row], main: Event | None) -> StoryFacts:
-    """It is about `main`, or else about people, or else about what has moved."""
+    """The facts for an incident's story.
+
+    Its subject is `main`, else people, else what has moved.
+    """
     ranked = _by_rank(rows)
     best = {(main.camera, main.label): main} if main else {}
     recognised = tuple(_read_event(row) for row in rows if row["rank"] is None)
@@ -322,7 +344,7 @@ def _story(rows: Sequence[Row], main: Event | None) -> StoryFacts:
 
 
 def _by_rank(rows: Sequence[Row]) -> list[Row]:
-    """The rows of classes, the best first."""
+    """The rows that sum up one class each, the most important first."""
     return sorted((row for row in rows if row["rank"] is not None), key=lambda row: -row["rank"])
 
 

@@ -22,12 +22,14 @@ _SQL = load_queries("kilocam.events.reports.story")
 _MAX_HITS = 3
 _MAX_RECOGNISED = 5
 _HIT_MARGIN_US = 10_000_000
-"""A thing can cross a line before it has clearly moved."""
+"""Hits of this time before a move count for it: a thing can cross a line before it has clearly
+moved."""
 _NEAR_EDGE = 0.12
-"""Pictures are analysed up to 2 s apart, so an object is seldom seen on the edge itself."""
+"""A box within this share of the picture counts as at its edge. Pictures are analysed up to 2 s
+apart, so an object is seldom seen on the edge itself."""
 _MIN_MOVE = 0.1
 _MIN_HEADING = 0.2
-"""All three are shares of the picture."""
+"""Minimum sideways movement for a heading, as a share of the picture's width."""
 _MIN_GROWTH = 1.5
 
 
@@ -43,7 +45,10 @@ class PathHit:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Surroundings:
-    """What else is stored of an event's camera. "This hour" is two hours before and after."""
+    """What else the event's camera has stored, to judge how unusual the event is.
+
+    "This hour" means the two hours before and after the event's time of day.
+    """
 
     usual_count: int = 0
     """Events of its class at this hour in the week before."""
@@ -52,13 +57,15 @@ class Surroundings:
     other_days: int = 0
     """Of a person: the days within a week, also later ones, with people at this hour."""
     earlier_visits: int = 0
-    """Of people in its colours in the last two hours; 0 if most people had others."""
+    """Number of people in the same colours in the last two hours; 0 if most people had other
+    colours."""
     is_beside_vehicle: bool = False
     has_alert: bool = False
     is_identified: bool = False
-    """It has a face or a plate, whoever may see these."""
+    """Whether the event has a face or a plate, even if its reader may not see it."""
     is_like_dismissed: bool = False
-    """A user has dismissed its class there within 30 days, at its place or at this hour."""
+    """Whether a user dismissed an event of its class here within 30 days, at its place or at this
+    hour."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -78,7 +85,7 @@ NO_PATH = ObjectPath()
 
 @dataclass(frozen=True, slots=True)
 class EventWithPath:
-    """All that importance needs."""
+    """An event and its object's path, from which its importance is judged."""
 
     event: Event
     path: ObjectPath
@@ -86,20 +93,21 @@ class EventWithPath:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StoryFacts:
-    """What is told of an incident."""
+    """The stored facts from which the story of an incident is written."""
 
     events: tuple[Event, ...] = ()
-    """The main one, and then the best of each further class and camera."""
+    """The incident's main event, and then the best event of each further class and camera."""
     path: ObjectPath = NO_PATH
-    """Of the main one."""
+    """The path of the main event's object."""
     several: tuple[str, ...] = ()
-    """The classes of which two were in view at once. Others may be one object seen twice."""
+    """The classes of which two objects were in view at once. Several events of another class may be
+    one object."""
     recognised: tuple[Event, ...] = ()
     """Further events with a sound, a state or a face."""
     pairs: tuple[str, ...] = ()
-    """Those of `several` that have only two events."""
+    """The classes in `several` that have exactly two events."""
     length_us: int = 0
-    """From the first to the last event of the main class."""
+    """The time from the first to the last event of the main class."""
     candidates: tuple[EventWithPath, ...] = ()
     """The events that may decide its importance."""
 
@@ -125,7 +133,7 @@ class PathStore:
     async def load(
         self, tenant: str, starts: Mapping[str, int], sees: Callable[[str], bool]
     ) -> dict[str, ObjectPath]:
-        """`starts` has `start_us` of events by id; `sees` tells the cameras that count."""
+        """Load the paths of events. `starts` has their starts by id; `sees` filters the cameras."""
         between = {id_: (start_us, start_us) for id_, start_us in starts.items()}
         async with event_transaction(self.database, tenant) as transaction:
             events = await fetch_events(transaction, tenant, between)
@@ -194,7 +202,11 @@ def _path(event: Event, row: Row, hits: Sequence[PathHit]) -> ObjectPath:
 
 
 def find_heading(first: Box, last: Box) -> str:
-    """A box also grows when its object comes out from behind another, so its feet must move too."""
+    """The direction in which an object moved from its first to its last box; empty if none.
+
+    For "closer" and "away" its feet must move too, because a box also grows when its object comes
+    out from behind another.
+    """
     (x, y, w, h), (last_x, last_y, last_w, last_h) = first, last
     across, down = last_x + last_w / 2 - x - w / 2, last_y + last_h - y - h
     if abs(across) >= max(_MIN_HEADING, abs(down)):
@@ -215,6 +227,10 @@ def find_edge(box: Box, others: Sequence[Box]) -> str:
 
 
 def _distances(box: Box) -> dict[str, float]:
-    """The top counts from the feet: the head of somebody who comes close also reaches it."""
+    """A box's distance from each edge of the picture, as shares of it.
+
+    That from the top is measured at the feet, as the head of somebody who comes close also reaches
+    the top.
+    """
     x, y, w, h = box
     return {"left": x, "right": 1 - x - w, "top": (y + h) / 2, "bottom": 1 - y - h}

@@ -62,7 +62,7 @@ class IncidentLineOut(ApiModel):
 
 
 def importance_out(importance: Importance) -> ImportanceOut:
-    """With the reasons in the current language."""
+    """An importance in the form of the API, with its reasons in the current language."""
     reasons = tuple(importance.describe())
     return ImportanceOut(
         is_important=importance.is_important, points=importance.points, reasons=reasons
@@ -70,13 +70,13 @@ def importance_out(importance: Importance) -> ImportanceOut:
 
 
 def description_out(event: Event) -> DescriptionOut | None:
-    """That of the incident whose story is about this event."""
+    """The caption of an incident's main event in the form of the API; None without one."""
     title, text = split_description(event.description)
     return DescriptionOut(title=title, text=text, model=event.described_by) if text else None
 
 
 def line_out(event: Event, story: Sequence[StoryClause], importance: Importance) -> IncidentLineOut:
-    """In the current language."""
+    """An incident as a line of a summary in the form of the API, in the current language."""
     return IncidentLineOut(
         event=event_out(event),
         story=story_out(story),

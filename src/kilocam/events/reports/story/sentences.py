@@ -28,7 +28,7 @@ from kilocam.events.weak_classes import sure_label
 MAX_TITLE_LENGTH = 60
 _MAX_OTHERS = 3
 _GONE_US = 15 * SECOND_US
-"""An object that was seen more recently may still be there."""
+"""An object counts as gone if it was not seen for this time; before that it may still be there."""
 _ARRIVALS = {
     "left": translatable("came from the left"),
     "right": translatable("came from the right"),
@@ -69,7 +69,7 @@ class StoryClause:
 def tell_story(
     facts: StoryFacts, now_us: int, name_camera: Callable[[str], str] = str
 ) -> list[StoryClause]:
-    """Three sentences at most; the events must be as the reader may see them."""
+    """Write an incident's story in at most three sentences; masks must be applied already."""
     if not facts.events:
         return []
     others = _join(_tell_others(facts, name_camera))
@@ -82,7 +82,10 @@ def tell_story(
 
 
 def tell_in_message(event: Event, path: ObjectPath, now_us: int) -> list[StoryClause]:
-    """The story of one object for other companies' servers, without plate, face or speech."""
+    """The story of one object for a notification.
+
+    It has no plate, face or speech, because it passes through other companies' servers.
+    """
     facts = StoryFacts(events=(replace(event, plate="", face=""),), path=path)
     return tell_story(facts, now_us) if event.shows_object else []
 
@@ -99,7 +102,7 @@ def join_clauses(clauses: Sequence[StoryClause]) -> str:
 
 
 def name_subject(facts: StoryFacts) -> str:
-    """Such as "a person in blue", "two people", or "something" if the class is doubtful."""
+    """Name a story's subject: "a person in blue", "two people", or "something" if unsure."""
     main = facts.events[0]
     if not sure_label(main):
         return translate("something")
@@ -120,7 +123,7 @@ def is_scenery(event: Event, path: ObjectPath) -> bool:
 
 
 def _tell_main(facts: StoryFacts, now_us: int) -> Iterator[list[StoryClause]]:
-    """Who, from where, across what, how long, and to where."""
+    """The sentences about the main object: where from, across what, how long, and where to."""
     main, path = facts.events[0], facts.path
     if not main.shows_object or is_scenery(main, path):
         return
@@ -155,7 +158,7 @@ def _tell_main(facts: StoryFacts, now_us: int) -> Iterator[list[StoryClause]]:
 
 
 def _best_moment(event: Event) -> int:
-    """The best picture of a thing can be of the time in which it was parked."""
+    """The time of an event's best picture, or its start if that is outside this move."""
     return event.best_us if event.start_us <= event.best_us <= event.end_us else event.start_us
 
 
@@ -169,7 +172,10 @@ def _tell_stay(event: Event, *, is_gone: bool) -> str:
 
 
 def _tell_others(facts: StoryFacts, name_camera: Callable[[str], str]) -> list[StoryClause]:
-    """Without parked and doubtful things, and without colours, which are often wrong here."""
+    """The clauses about the other objects, except parked and doubtful ones.
+
+    Their colours are left out, as those are often wrong.
+    """
     (main, *others), clauses = facts.events, list[StoryClause]()
     named = {(main.camera, sure_label(main))}
     for each in others:
@@ -187,7 +193,7 @@ def _tell_others(facts: StoryFacts, name_camera: Callable[[str], str]) -> list[S
 
 
 def _tell_heard(events: Sequence[Event]) -> Iterator[StoryClause]:
-    """Nothing tells who has spoken, so no words are put into the mouth of the main object."""
+    """The clauses about speech, sounds and the doorbell. The speaker is always "somebody"."""
     firsts = {each.label: each for each in reversed(events)}
     for each in sorted(firsts.values(), key=lambda each: each.start_us):
         if each.label == "doorbell":
@@ -221,21 +227,21 @@ def _noun(label: str, count: int = 1) -> NounPhrase:
 
 
 def _name_one(event: Event) -> str:
-    """Only its main colour: the second one is often that of the background."""
+    """Name one object, such as "a red car". Its second colour is often the background's."""
     thing = add_colours(_noun(sure_label(event)), event.colours[:1], worn=event.label == "person")
     text = translate("an {thing}" if thing[0] in "aeiou" else "a {thing}", thing=thing)
     return f"{text} {describe_plate(event)}".rstrip()
 
 
 def _name_many(event: Event, facts: StoryFacts) -> str:
-    """One object can make several events, so only a pair is counted."""
+    """Name several objects: "two" for a pair, else "several", as one can make several events."""
     things = _noun(sure_label(event), 2)
     is_pair = event.label in facts.pairs
     return translate("two {things}" if is_pair else "several {things}", things=things)
 
 
 def _join(clauses: Sequence[StoryClause]) -> list[StoryClause]:
-    """Make "a, b and c" of them."""
+    """Join clauses as in "a, b and c"."""
     if len(clauses) < 2:
         return list(clauses)
     last = replace(clauses[-1], text=translate("and {clause}", clause=clauses[-1].text))

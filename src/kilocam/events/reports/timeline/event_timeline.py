@@ -1,4 +1,4 @@
-"""Reads the events of a few cameras as marks, one by one, by where they passed, and as tracks."""
+"""Reads events for the player's timeline: as marks, next or previous, by area, and as tracks."""
 
 from bisect import bisect_left
 from collections.abc import Sequence
@@ -18,11 +18,12 @@ from kilocam.events.window_pictures import StoredWindow, load_stored_windows
 
 _SQL = load_event_queries("kilocam.events.reports.timeline")
 MAX_CONTRIBUTIONS = 100_000
-"""One search of an area reads so many, which are 55 hours of one object."""
+"""Maximum number of contributions that one search of an area reads: 55 hours of one object."""
 _AROUND_US = 45 * SECOND_US
 """An object that stands still has a position in this time before and after any moment."""
 _MAX_TRACK_ROWS = 10_000
-"""Contributions in one answer of tracks: a hundred objects that move all the time."""
+"""Maximum number of contributions read for one answer of tracks: a hundred objects that move all
+the time."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -55,7 +56,7 @@ class ObjectTrack:
 
 
 class EventTimeline:
-    """Raises `EventsUnavailable` if the database cannot be reached.
+    """Reads events for the timeline; raises `EventsUnavailable` without the database.
 
     The argument `masked` names cameras whose OCR text is left out, as a mask may hide it.
     """
@@ -146,7 +147,7 @@ class EventTimeline:
 
 
 def _sights_around(track: Row, span: Span) -> list[TimedBox]:
-    """Empty if the track is over before the range, or begins after it."""
+    """A track's positions in a range, and the nearest on each side; empty if it lies outside."""
     # A camera's own detections and its faults have the whole picture as their box.
     sights = sorted(each for window in track["windows"] for each in window if min(each[2][2:]) < 1)
     times = [at_us for at_us, _, _ in sights]

@@ -1,6 +1,8 @@
-"""Writes the records of one disk (P1), and handles a slow, full or failed disk.
+"""Writes the records of one disk, and handles a slow, full or failed disk.
 
-The thread also prepares and recovers the storage path. `active_file.py` syncs and seals.
+P1, P4 and P9 name procedures in `docs/design/record.md`.
+
+The writer's thread also prepares and recovers the storage path. `active_file.py` syncs and seals.
 """
 
 import contextlib
@@ -27,7 +29,7 @@ from kilocam.recording.log.write.recovery import RecoveryResult, recover
 from kilocam.recording.log.write.write_buffer import BufferedRecord, WriteBuffer
 
 _BATCH_ITEMS = 512
-"""Records packed at once: with two buffers each they fill one writev (IOV_MAX)."""
+"""Number of records written at once. With two buffers each, they fill one writev (IOV_MAX)."""
 _RETRY_S = 1.0
 _log = logging.getLogger(__name__)
 
@@ -68,13 +70,15 @@ class DiskWriter:
         self.failed = False
         self.error = ""
         self.reported_error = ""
-        """Like `error`, but kept until the disk has worked for a while; for operators."""
+        """The disk error shown to operators. Unlike `error`, it stays until the disk has worked for
+        a while."""
         self.ready = False
         """The storage path is prepared, and still leads to the same directory."""
         self.stored_bytes = 0
         self.busy_since: float | None = None
         self.start_finished = threading.Event()
-        """The path was recovered, or this failed."""
+        """Set when the recovery of the storage path at the start has ended, with or without
+        success."""
         self.recovered: RecoveryResult | None = None
         self.start_error: Exception | None = None
         self._recorder = recorder
@@ -128,7 +132,7 @@ class DiskWriter:
         self._start_decided.set()
 
     def end_unused(self) -> None:
-        """End the thread without writing."""
+        """End the thread of a writer that was prepared, but will not be used."""
         self._start_decided.set()
 
     def stop(self, timeout_s: float) -> bool:
@@ -154,7 +158,7 @@ class DiskWriter:
             self._seal_requested.set()
 
     def files(self) -> list[ActiveFile]:
-        """Unsealed files. Any thread may read their indexes."""
+        """The unsealed files of this disk. Any thread may read their indexes."""
         return self._committer.unsealed()
 
     def hand_over_to(self, other: DiskWriter) -> None:
@@ -164,7 +168,7 @@ class DiskWriter:
 
     @property
     def can_take_over(self) -> bool:
-        """Whether it can write the records of another disk; at a stop it may have ended already."""
+        """Whether this writer works and still runs, so it can take a failed disk's records."""
         return not (self.failed or self.buffer.closed) and self._writer.is_alive()
 
     def waiting_since(self) -> float | None:
@@ -302,7 +306,7 @@ class DiskWriter:
         self._report_recovery()
 
     def _report_recovery(self) -> None:
-        """Log that the disk works again, after it has worked for as long as it may hang.
+        """Log that the disk works again, once it has had no error for `hang_us`.
 
         A full disk accepts a little from time to time, which does not mean that it works.
         """
@@ -430,7 +434,7 @@ class DiskWriter:
 
 
 def _is_gone(file: Path) -> bool:
-    """Unlike `Path.exists`, this raises the errors of a disk that fails."""
+    """Whether a file is missing. Unlike `Path.exists`, this raises the errors of a failing disk."""
     try:
         file.stat()
     except FileNotFoundError:

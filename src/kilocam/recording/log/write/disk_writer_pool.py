@@ -14,7 +14,8 @@ from kilocam.recording.log.write.disk_writer import DiskWriter
 from kilocam.recording.log.write.recovery import mark_stopped
 
 _START_S = 2.0
-"""Time for a healthy disk to list and recover its files; `hang_s` counts if it is longer."""
+"""Time that the start waits for each disk to list and recover its files, or `hang_s` if that is
+longer."""
 _STOP_S = 15.0
 _STOP_ABANDONED_S = 2.0
 _log = logging.getLogger(__name__)
@@ -38,7 +39,7 @@ class DiskWriterPool:
     # -- start and stop ----------------------------------------------------------------------
 
     def prepare(self, writers: Sequence[DiskWriter]) -> tuple[list[DiskWriter], DiskWriter | None]:
-        """Start all writers. Returns those that are ready or, without any, the one to wait for.
+        """Recover all disks. Returns the ready writers and, if there is none, the one to wait for.
 
         Raises:
             ConfigError: no disk is ready or may become ready.
@@ -66,7 +67,10 @@ class DiskWriterPool:
         self._writers = (*self._writers, writer)
 
     def close(self, recorder: str, sequence: int) -> None:
-        """Write and seal everything. Waits for a disk no longer than it may hang."""
+        """Write all records and seal all files.
+
+        A disk that hangs is given up after a time limit.
+        """
         self._closing.set()
         deadline = time.monotonic() + _STOP_S
         # Other disks have the records of a disk that was given up, so it gets little time.

@@ -90,7 +90,7 @@ def move_files_under_mount(
 
 
 def _files_under_mount(hidden: OpenDirectory, path: Path) -> list[FileName]:
-    """Files to move; none if the same disk was mounted again."""
+    """The log files in a hidden directory; none if the mount is the same disk again."""
     return [] if read_id(hidden.path) in {None, read_id(path)} else list_names(hidden.path)
 
 

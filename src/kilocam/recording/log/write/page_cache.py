@@ -1,8 +1,8 @@
 """Removes older footage from the page cache, at the pace at which new footage is written.
 
 Recent footage is read most. Other footage should not replace other data in memory. The next write
-reuses the pages that were just freed. After freeing a whole file at once, a virtual machine returns
-them to its host, and each one costs a fault.
+reuses the pages that were just freed. If a whole file were freed at once, a virtual machine would
+return its pages to the host, and each would cost a page fault later.
 """
 
 import contextlib
@@ -14,14 +14,16 @@ from kilocam.core import Clock
 from kilocam.recording.log.disk import Disk
 
 STEP_BYTES = 2 << 20
-"""The largest unit of the page cache on x86-64; the kernel does not free a part of one."""
+"""Footage is evicted in steps of this size. It is the largest unit of the page cache on x86-64, and
+the kernel does not free a part of one."""
 MIN_CACHED_US = 6_000_000
-"""Analysis reads footage of this age. Files that fill faster stay for further files."""
+"""Footage stays in the page cache at least this time, because analysis reads it that late. If files
+fill faster, several of them stay."""
 _MAX_FILES = 8
 
 
 class PageCacheLimit:
-    """Keeps as much of a disk's footage in the page cache as one file has, or several fast ones.
+    """Limits a disk's footage in the page cache to about one file, or several if they fill fast.
 
     Only sealed files are touched. They are synced, so the kernel has nothing to write first.
     """
@@ -31,14 +33,14 @@ class PageCacheLimit:
         self._clock = clock
         self._lock = threading.Lock()
         self._cached: list[Path] = []
-        """The newest sealed files."""
+        """The newest sealed files, which are still in the page cache; oldest first."""
         self._leaving: Path | None = None
         self._sealed_us = clock.monotonic_us()
         self._written_bytes = 0
-        """Since the newest file was sealed."""
+        """Bytes written to the disk since the newest file was sealed."""
 
     def add_sealed(self, file: Path) -> None:
-        """Note the newest sealed file, and remove what is left of old ones."""
+        """Note a newly sealed file, and evict from the page cache the files that it replaces."""
         now_us = self._clock.monotonic_us()
         count = min(math.ceil(MIN_CACHED_US / max(1, now_us - self._sealed_us)), _MAX_FILES)
         files = [*self._cached, file]
@@ -50,7 +52,7 @@ class PageCacheLimit:
                 self._disk.forget(old)
 
     def make_room(self, size: int) -> None:
-        """Remove about `size` more bytes of the leaving file, after a write of this size."""
+        """After a write of `size` bytes, evict about as many bytes of the oldest cached file."""
         with self._lock:
             file, before = self._leaving, self._written_bytes
             self._written_bytes += size

@@ -1,4 +1,6 @@
-"""Recovery at each start (P4): truncates incomplete records, seals open files, reads last moments.
+"""Recovers the log at each start: cuts off incomplete records, and seals files left open.
+
+It also reads where each camera's footage ends (P4 in `docs/design/record.md`).
 
 Files of a living writer have a lock and are left alone.
 """
@@ -29,10 +31,10 @@ _log = logging.getLogger(__name__)
 
 @dataclass(slots=True, kw_only=True)
 class RecoveryResult:
-    """The state of the log before this start."""
+    """What recovery found on the disks: where the recorder's previous run ended, and how."""
 
     last: dict[CameraKey, int] = field(default_factory=dict)
-    """The last stored moment of each camera."""
+    """For each camera, the wall time at which its stored footage and gaps end."""
     sequence: int = 0
     epoch: int = 0
     stopped: bool = False
@@ -41,7 +43,7 @@ class RecoveryResult:
     """Files that cannot be sealed now: the disk is full or has a bad sector."""
 
     def note_last(self, key: CameraKey, last_us: int) -> None:
-        """Record a stored moment of a camera."""
+        """Note that a camera has stored records up to `last_us`, unless a later time is known."""
         self.last[key] = max(self.last.get(key, last_us), last_us)
 
     def merge(self, other: RecoveryResult) -> None:
@@ -117,9 +119,9 @@ def recover_file(path: Path, name: FileName, disk: Disk, now_us: int) -> Path | 
 
 
 def find_torn_tail(fd: int, size: int) -> int:
-    """The offset after the last complete record.
+    """Find where an unsealed file must be cut after a crash: after its last complete record.
 
-    Bytes before the offset in the newest mark were on stable storage. An invalid record there is
+    The newest mark record says up to which offset the file was synced. An invalid record there is
     damage, and stays for `verify` to report. After that offset the first invalid header or payload
     ends the file. Index and footer of an interrupted seal are removed, too.
     """

@@ -16,13 +16,14 @@ from kilocam.recording.log.index import JITTER_TOLERANCE_US
 
 _CAMERAS_PER_LIMIT, _MAX_GROWTH = 500, 4
 PAUSE_US = 4_000_000
-"""A pause of the disk that cameras of any bit rate outlast, if there is memory for it."""
+"""The write buffer keeps the records of this time even beyond its usual limit, up to `pause_limit`.
+So a short pause of the disk loses nothing at any bit rate."""
 _OVERHEAD = 256
 _GAPS_PER_CAMERA = 16
 
 
 class BufferedCamera:
-    """A camera in write buffers and files. Only the writer thread changes `stored_us`."""
+    """What the disk writer needs to know about a camera. Only its thread changes `stored_us`."""
 
     __slots__ = ("header_template", "keep_us", "key", "stored_us")
 
@@ -30,7 +31,7 @@ class BufferedCamera:
         self.key = key
         self.keep_us = keep_us
         self.header_template = HeaderTemplate(key, epoch, 0)
-        """For gaps outside of a session."""
+        """The record header for this camera's gaps outside of a session."""
         self.stored_us: int | None = None
         """End of the newest written footage or gap."""
 
@@ -73,11 +74,11 @@ class DraftRecord(NamedTuple):
 
 BufferedRecord = PendingRecord | DraftRecord
 BufferedGap = tuple[BufferedCamera, int, Gap]
-"""With its sequence number."""
+"""A gap that waits to be written: its camera, its sequence number and the gap."""
 
 
 class BufferPosition(NamedTuple):
-    """The position of a disk after everything from one `take` is written."""
+    """How far a disk's log has got once all records from one `WriteBuffer.take` are written."""
 
     take_number: int
     sequence: int
@@ -108,21 +109,22 @@ class WriteBuffer:
         self.durable = 0
         """Everything up to this sequence number is on stable storage."""
         self.written = 0
-        """Readers find everything up to this sequence number."""
+        """All records up to this sequence number are written and readable, but maybe not synced."""
         self.closed = False
         """The disk was given up: `push` refuses records, another disk takes them."""
         self.in_flight: list[BufferedRecord] = []
         """Taken records that are not written yet; the writer thread shortens the list."""
         self._take_number = 0
         self._durable_from_take = 0
-        """The first `take` with records of another disk. Earlier positions do not cover them."""
+        """Number of the first `take` that includes records handed over by a failed disk. Positions
+        from earlier takes do not cover those records, so `set_durable` ignores them."""
         self._records: deque[BufferedRecord] = deque()
         self.bytes = 0
         """Bytes in the buffer."""
         self._gaps: dict[BufferedCamera, list[tuple[int, Gap]]] = {}
 
     def add_camera(self) -> None:
-        """Let the limit grow with the cameras, so that many of them outlast a pause of the disk."""
+        """Count one more camera. Beyond 500 cameras the limit grows with them, up to fourfold."""
         self._camera_count += 1
         growth = min(max(1, self._camera_count / _CAMERAS_PER_LIMIT), _MAX_GROWTH)
         self.limit = int(self._base_limit * growth)
@@ -163,7 +165,7 @@ class WriteBuffer:
             self.in_flight = []
 
     def add_gaps(self, gaps: list[BufferedGap]) -> None:
-        """Add gaps from before all records of the buffer; a closed one has handed them over."""
+        """Add gaps that are older than all buffered records. A closed buffer ignores them."""
         with self.lock:
             if gaps and not self.closed:
                 newer = [(e, *gap) for e, own in self._gaps.items() for gap in own]
@@ -173,7 +175,7 @@ class WriteBuffer:
                 self.filled.set()
 
     def set_durable(self, position: BufferPosition) -> None:
-        """Everything up to `position` is on stable storage."""
+        """Note that all records up to `position` are synced to stable storage."""
         with self.lock:
             if position.take_number >= self._durable_from_take:
                 self.durable = max(self.durable, position.sequence)
