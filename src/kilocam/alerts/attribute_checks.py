@@ -38,7 +38,7 @@ async def _keep_named(scope: MatchScope, matches: Sequence[Match]) -> list[Match
     return [e for e in matches if (event := named[e.event.id]) and e.condition.accepts_name(event)]
 
 
-async def _keep_state_news(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
+async def _keep_state_changes(scope: MatchScope, matches: Sequence[Match]) -> list[Match]:
     """Keep the state events that should notify; other matches pass unchanged.
 
     A state notifies when it changes. With `min_seconds` it notifies while it lasts, even if it
@@ -96,5 +96,5 @@ def _as_first_period(match: Match, newest_first: Sequence[Row]) -> Match:
 
 NAMES = Check(lambda condition: condition.names, _keep_named)
 STATES = Check(
-    lambda each: each.wanted_classes or each.any_event or each.important, _keep_state_news
+    lambda each: each.wanted_classes or each.any_event or each.important, _keep_state_changes
 )

@@ -205,7 +205,7 @@ async def _keep_important(scope: MatchScope, matches: Sequence[Match]) -> list[M
     return kept
 
 
-def tells_hidden_face(detail: Mapping[str, str], shown: Event) -> bool:
+def reveals_hidden_face(detail: Mapping[str, str], shown: Event) -> bool:
     """Whether a match is important only because of a face that its reader may not see."""
     return BY_FACE.items() <= detail.items() and not shown.face
 

@@ -43,11 +43,11 @@ MAX_NAMES = 50
 PARCEL_STATES = (DELIVERED, TAKEN)
 ALL_HOURS = ActiveHours()
 _FACES = (FACE_KNOWN, FACE_STRANGER, FACE_NOT_SEEN)
-_OF_OBJECTS = ("colours", "description", "plate", "plates", "faces", "names")
+_OBJECT_FIELDS = ("colours", "description", "plate", "plates", "faces", "names")
 _IMPOSSIBLE_FIELDS = {
-    SOUND: (*_OF_OBJECTS, "zones", "rules", "state_box", "states"),
-    STATE: (*_OF_OBJECTS, "zones", "rules", "phrases"),
-    PACKAGE: (*_OF_OBJECTS, "phrases", "min_seconds"),
+    SOUND: (*_OBJECT_FIELDS, "zones", "rules", "state_box", "states"),
+    STATE: (*_OBJECT_FIELDS, "zones", "rules", "phrases"),
+    PACKAGE: (*_OBJECT_FIELDS, "phrases", "min_seconds"),
     "person": ("plate", "plates", "phrases"),
     VEHICLE: ("phrases",),
 }

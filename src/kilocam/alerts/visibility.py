@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from kilocam.alerts.checks import tells_hidden_face
+from kilocam.alerts.checks import reveals_hidden_face
 from kilocam.alerts.recognised_targets import may_see_names
 from kilocam.alerts.saved_searches import SavedSearchStore
 from kilocam.alerts.types import Alert, SavedSearch
@@ -44,5 +44,5 @@ async def visible_alerts(
         for e in alerts
         if e.search in conditions
         and conditions[e.search].accepts_name(e.event)
-        and not tells_hidden_face(e.detail, e.event)
+        and not reveals_hidden_face(e.detail, e.event)
     ]

@@ -25,7 +25,7 @@ _CORRECTED_SQL = load_queries("kilocam.events", "corrected_events.sql")
 
 EVENTS_TOPIC = "insights"
 """The outbox topic of event changes; the camera's id is appended, as in `insights.<camera>`."""
-_LAST_S = 60
+_LAST_OBJECTS_S = 60
 """To continue tracking after a restart, a camera's last contributions of this many seconds are
 loaded. Even a still object adds one within this time."""
 
@@ -45,7 +45,7 @@ class ContributionKind(StrEnum):
     EXTERNAL = "external"
 
 
-_OF_OBJECTS = (ContributionKind.DETECTION, ContributionKind.BACKFILL, ContributionKind.CAMERA)
+_OBJECT_KINDS = (ContributionKind.DETECTION, ContributionKind.BACKFILL, ContributionKind.CAMERA)
 """The kinds of contribution that report objects. Only their events can be corrected by users."""
 
 
@@ -83,7 +83,7 @@ async def add_contributions(
         return touched
     since_us = earliest_row_us(touched, *{window.start_us for window, _ in added})
     before = await transaction.fetch(_SQL["drop_events"], tenant, touched, since_us)
-    corrected = await _find_corrected(transaction, tenant, touched) if kind in _OF_OBJECTS else []
+    corrected = await _find_corrected(transaction, tenant, touched) if kind in _OBJECT_KINDS else []
     known = {*(row["id"] for row in before), *corrected}
     added = _with_enrichments(added, before)
     whole: list[tuple[Window, Contribution]] = []
@@ -157,7 +157,9 @@ async def load_last_objects(
     transaction: Transaction, tenant: str, partition: int, since_us: int
 ) -> dict[CameraKey, list[Contribution]]:
     """The last contributions of the objects that a partition's cameras showed; oldest first."""
-    rows = await transaction.fetch(_SQL["last_objects"], tenant, partition, since_us, _LAST_S)
+    rows = await transaction.fetch(
+        _SQL["last_objects"], tenant, partition, since_us, _LAST_OBJECTS_S
+    )
     return group_values(
         (CameraKey(tenant, row["camera"]), contribution_from_row(row)) for row in rows
     )

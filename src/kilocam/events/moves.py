@@ -56,11 +56,11 @@ def whole_event(event: Event) -> Event:
     return replace(event, start_us=event.whole.start_us, end_us=event.whole.end_us, whole=None)
 
 
-def sets_off(event: Event) -> bool:
+def is_departure(event: Event) -> bool:
     """Whether this copy for one move is a departure: the thing was parked before it."""
     return event.whole is not None and event.start_us > event.whole.start_us + _UNDECIDED_US
 
 
-def stops(event: Event) -> bool:
+def is_arrival(event: Event) -> bool:
     """Whether this copy for one move is an arrival: the thing was parked after it."""
     return event.whole is not None and event.end_us < event.whole.end_us

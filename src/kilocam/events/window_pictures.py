@@ -86,7 +86,7 @@ async def load_stored_windows(
         )
     ]
     for number in range(1, len(windows)):
-        windows[number - 1 : number + 1] = _move_back(windows[number - 1], windows[number])
+        windows[number - 1 : number + 1] = _reassign_pictures(windows[number - 1], windows[number])
     return [each for each in windows if each.start_us < span.end_us]
 
 
@@ -112,7 +112,9 @@ async def find_motion(
     return [at_us for _, at_us in await asyncio.to_thread(lambda: sorted(found))]
 
 
-def _move_back(earlier: StoredWindow, later: StoredWindow) -> tuple[StoredWindow, StoredWindow]:
+def _reassign_pictures(
+    earlier: StoredWindow, later: StoredWindow
+) -> tuple[StoredWindow, StoredWindow]:
     """Move to the earlier window those of its pictures that were stored with the later one.
 
     Analysis does that with the later pictures of a window without objects.

@@ -31,7 +31,7 @@ _TURN_S = 0.2
 _DELAY_US = MAX_UNSEEN_US + 5 * SECOND_US
 """An absence is judged this long after its deadline. By then a camera has either had the time up to
 the deadline analysed, or counts as blind."""
-_PATIENCE_US = MINUTE_US
+_ANALYSIS_WAIT_US = MINUTE_US
 """If a camera counts as blind, the notification waits up to this time after the deadline, in case
 analysis is only behind."""
 _MAX_PAGES = 20
@@ -62,7 +62,7 @@ class _Timer:
 
 
 @dataclass(frozen=True, slots=True)
-class _Subject:
+class _WatchedAbsence:
     """One absence to watch for: a notification rule, its user, and the cameras to watch."""
 
     user: Principal
@@ -152,7 +152,9 @@ class AbsenceWatcher:
         else:
             timer.failures, timer.next_us = 0, min(times, default=until_us + MINUTE_US)
 
-    async def _check_subject(self, subject: _Subject, progress: _Progress, until_us: int) -> int:
+    async def _check_subject(
+        self, subject: _WatchedAbsence, progress: _Progress, until_us: int
+    ) -> int:
         """Notify of the absences that are due by `until_us`; return when the next can be due."""
         timetable, oldest_us = subject.timetable, until_us - MAX_AGE_US
         from_us = max(progress.from_us, subject.rule.active_from_us)
@@ -181,13 +183,13 @@ class AbsenceWatcher:
                 await self._load_busy(subject, replace(period, end_us=until_us), needs_all=False)
         return min(due_us, until_us + MINUTE_US)
 
-    async def _notify(self, subject: _Subject, quiet: Span) -> bool:
+    async def _notify(self, subject: _WatchedAbsence, quiet: Span) -> bool:
         """Notify of an absence. Returns False if that cannot be decided yet and must be retried."""
         user, rule, cameras = subject.user, subject.rule, subject.cameras
         blind = await self._blind_cameras(subject, quiet)
         if (await self._load_busy(subject, quiet, needs_all=False, blind=blind))[0]:
             return False  # it was analysed meanwhile
-        if blind and self._service.clock.wall_us() < quiet.end_us + _PATIENCE_US:
+        if blind and self._service.clock.wall_us() < quiet.end_us + _ANALYSIS_WAIT_US:
             return False
         muted = await load_muted_cameras(self._service.documents, user.tenant)
         named = sorted(
@@ -205,7 +207,7 @@ class AbsenceWatcher:
         await self._service.deliver(user.tenant, [(rule, occurrence)])
         return True
 
-    async def _blind_cameras(self, subject: _Subject, quiet: Span) -> set[str]:
+    async def _blind_cameras(self, subject: _WatchedAbsence, quiet: Span) -> set[str]:
         """The cameras that may have missed a match, or whose faces the rule's user may not see."""
         user, condition, cameras = subject.user, subject.rule.plain_condition(), subject.cameras
         hidden: set[str] = set()
@@ -224,7 +226,7 @@ class AbsenceWatcher:
         )
 
     async def _search(
-        self, subject: _Subject, searched: Span
+        self, subject: _WatchedAbsence, searched: Span
     ) -> tuple[list[Span], list[Span], Span]:
         """Return the absences, the times of matching events, and the part of `searched` it read."""
         timetable, busy = subject.timetable, []
@@ -239,7 +241,12 @@ class AbsenceWatcher:
         return timetable.quiet_times(busy, searched), busy, searched
 
     async def _load_busy(
-        self, subject: _Subject, period: Span, *, needs_all: bool, blind: set[str] | None = None
+        self,
+        subject: _WatchedAbsence,
+        period: Span,
+        *,
+        needs_all: bool,
+        blind: set[str] | None = None,
     ) -> tuple[list[Span], int]:
         """Return the times of matching events in a period, and since when the list is complete.
 
@@ -268,7 +275,7 @@ class AbsenceWatcher:
                 break
         return busy, to_us
 
-    async def _visible_verdict(self, subject: _Subject, fit: Fit) -> bool | None:
+    async def _visible_verdict(self, subject: _WatchedAbsence, fit: Fit) -> bool | None:
         """Whether a matching event's picture fits the description; None if unknown or near a mask.
 
         Near a mask, both a yes and a no could reveal what it hides.
@@ -279,7 +286,7 @@ class AbsenceWatcher:
         is_shown = await self._service.cameras.shows_picture(caller, event.camera, event.box)
         return fit.verdict if is_shown else None
 
-    async def _select_visible(self, subject: _Subject, fits: Sequence[Fit]) -> list[Fit]:
+    async def _select_visible(self, subject: _WatchedAbsence, fits: Sequence[Fit]) -> list[Fit]:
         """Keep the matching events that the user may see.
 
         Otherwise a notification that fails to come would reveal a plate or text behind a mask.
@@ -291,8 +298,8 @@ class AbsenceWatcher:
         shown = {each.key for _, each in await self._service.select_visible(subject.user, matches)}
         return [each for each in fits if each.event.id in shown]
 
-    async def _subjects(self, user: Principal, rule: NotificationRule) -> list[_Subject]:
+    async def _subjects(self, user: Principal, rule: NotificationRule) -> list[_WatchedAbsence]:
         cameras = tuple(sorted(await self._cameras_of(user, rule)))
         parts = [(each,) for each in cameras] if rule.per_camera else [cameras]
         timetable = Timetable(rule, rule.zone_or(self._service.users.zone(user.tenant)))
-        return [_Subject(user, rule, timetable, each) for each in parts if each]
+        return [_WatchedAbsence(user, rule, timetable, each) for each in parts if each]

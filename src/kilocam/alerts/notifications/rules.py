@@ -6,7 +6,7 @@ from typing import Annotated, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from kilocam.alerts.checks import tells_hidden_face
+from kilocam.alerts.checks import reveals_hidden_face
 from kilocam.alerts.condition import CONDITION_VERSION, Condition, check_condition
 from kilocam.alerts.match import Match
 from kilocam.alerts.types import Alert
@@ -34,7 +34,7 @@ FaultKind = Literal["offline", "disk", "no_analysis"]
 _FIELDS_OF_ALL_TRIGGERS = ("cameras", "groups", "zones", "classes", "hours", "schedule", "timezone")
 _VAGUE_LABELS = (UNKNOWN, TEXT, "motion", "line")
 """Labels that any object may cause. Such an event joins an open message about any object."""
-_WITH_A_PERSON = (*KINDS, SPEECH)
+_KINDS_JOINING_PERSON = (*KINDS, SPEECH)
 """Kinds of event that often accompany a visitor. They join an open message about a person."""
 _DANGEROUS_ANIMALS = ("bear",)
 
@@ -244,7 +244,7 @@ class NotificationRule(Document, RuleConditions, RuleLanguage):
         if topic:
             return [self.hash_topic(topic)]
         kind = event.label if event.label in _DANGEROUS_ANIMALS else kind_of_label(event.label)
-        covering = KINDS if kind in _VAGUE_LABELS else ["person"] * (kind in _WITH_A_PERSON)
+        covering = KINDS if kind in _VAGUE_LABELS else ["person"] * (kind in _KINDS_JOINING_PERSON)
         return [self.hash_topic(each) for each in dict.fromkeys((kind, *covering))]
 
     def hash_topic(self, topic: str) -> str:
@@ -271,7 +271,7 @@ def may_know(
     """
     if shown is None or not rule.accepts_plate(shown) or not rule.accepts_name(shown):
         return False
-    if detail and tells_hidden_face(detail, shown):
+    if detail and reveals_hidden_face(detail, shown):
         return False
     if all(set(each.split(" or ")) & set(shown.colours) for each in rule.words):
         return True

@@ -89,11 +89,11 @@ class SearchEditor:
         if condition.absence or condition.problems:
             if user is None:
                 raise InvalidEventRequest(note)
-            id_ = await rules.add_alert_rule(user, search.name, language, condition)
+            id_ = await rules.add_search_rule(user, search.name, language, condition)
             return replace(search, created_us=now_us()), id_
         saved, is_new = await searches.add(caller.tenant, search)
         try:
-            rule = await rules.add_alert_rule(user, saved.name, language) if user else None
+            rule = await rules.add_search_rule(user, saved.name, language) if user else None
         except InvalidFleetRequest:  # the tenant has too many rules
             if is_new:
                 await searches.delete(caller.tenant, saved.name)
@@ -104,7 +104,7 @@ class SearchEditor:
 
     async def remove(self, caller: Caller, name: str) -> None:
         """Remove a saved search. Its notification rules go first, so a crash leaves no orphan."""
-        await self.service.rules.remove_alert_rules(caller.tenant, name)
+        await self.service.rules.remove_search_rules(caller.tenant, name)
         await self.service.searches.delete(caller.tenant, name)
         await self.publish(caller, None)
 

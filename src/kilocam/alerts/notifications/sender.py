@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from kilocam.alerts.notifications.apprise_services import ServiceSender, messages_at_once
 from kilocam.alerts.notifications.delivery.health import DeliveryHealth
 from kilocam.alerts.notifications.delivery.queue import DeliveryQueue
-from kilocam.alerts.notifications.delivery.receivers import Receiver, ReceiverLines
+from kilocam.alerts.notifications.delivery.receivers import Receiver, ReceiverQueues
 from kilocam.alerts.notifications.inbox import Inbox, Notification
 from kilocam.alerts.notifications.message import NotificationMessage, compose_message
 from kilocam.alerts.notifications.rules import NotificationRule
@@ -76,7 +76,7 @@ class NotificationSender:
     services: ServiceSender
     actions: Callable[[Principal, NotificationRule, Notification], dict[str, Receiver]]
     """Gives a rule's further receivers by id: its webhook, and the camera that it turns."""
-    _lines: ReceiverLines = field(default_factory=ReceiverLines, init=False)
+    _receiver_queues: ReceiverQueues = field(default_factory=ReceiverQueues, init=False)
     _health: DeliveryHealth = field(default_factory=DeliveryHealth, init=False)
     _queues: dict[tuple[str, str], DeliveryQueue] = field(default_factory=dict, init=False)
 
@@ -207,7 +207,7 @@ class NotificationSender:
         camera_name = (details.name if details else "") or notification.camera
         zone = self.users.zone(user.tenant)
         sent, event = await self._read_event(user, notification)
-        if sent.event and await self._tells_hidden_face(user, rule, sent.camera, event):
+        if sent.event and await self._reveals_hidden_face(user, rule, sent.camera, event):
             return replace(sent, problem="")
         language = rule.other_language or rule.language
         story = await self._tell_story(user, event, language) if event else ""
@@ -216,7 +216,7 @@ class NotificationSender:
         async def send_to(id_: str, receiver: Receiver) -> str:
             nonlocal sent
             try:
-                problem = await self._lines.send(user.tenant, receiver, message)
+                problem = await self._receiver_queues.send(user.tenant, receiver, message)
             except Exception as error:  # noqa: BLE001 - it must not end the other receivers
                 return f"{receiver.name}: {_describe_unexpected(error)}"
             if not problem:
@@ -229,7 +229,7 @@ class NotificationSender:
         )
         return replace(sent, problem="; ".join(sorted(set(problems) - {""})))
 
-    async def _tells_hidden_face(
+    async def _reveals_hidden_face(
         self, user: Principal, rule: NotificationRule, camera: str, event: Event | None
     ) -> bool:
         """Whether sending would reveal a face or name that the user may no longer see.
@@ -310,7 +310,7 @@ class NotificationSender:
         on_remark: Callable[[str], None],
     ) -> str:
         link = f"\n{self.public_url.rstrip('/')}{message.link}" if self.public_url else ""
-        send = partial(self._is_taken, user.tenant, url, message.title, message.body + link)
+        send = partial(self._is_accepted, user.tenant, url, message.title, message.body + link)
         picture = await self._read_picture(user, about)
         try:
             if await send(picture):
@@ -322,7 +322,9 @@ class NotificationSender:
             return f"{name}: {error}"
         return f"{name} did not take the message: check its address in the rule"
 
-    async def _is_taken(self, tenant: str, url: str, title: str, body: str, picture: bytes) -> bool:
+    async def _is_accepted(
+        self, tenant: str, url: str, title: str, body: str, picture: bytes
+    ) -> bool:
         """Whether a service takes a message; raises `AddressClosed`."""
         try:
             return bool(url) and await self.services.send(tenant, url, title, body, picture)

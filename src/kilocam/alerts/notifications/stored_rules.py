@@ -122,7 +122,7 @@ class StoredRules:
                 self._checked.put(tenant, wanted)
         return rules
 
-    async def add_alert_rule(
+    async def add_search_rule(
         self, user: Principal, search: str, language: str, condition: Condition | None = None
     ) -> str:
         """Give a user a notification rule for a saved search, unless it exists; return its id.
@@ -131,7 +131,7 @@ class StoredRules:
         the condition itself, and is named `search`.
         """
         rule = NotificationRule(
-            id=_alert_rule_id(user.subject, search),
+            id=_search_rule_id(user.subject, search),
             owner=user.subject,
             name=search,
             trigger="search",
@@ -150,8 +150,8 @@ class StoredRules:
         await self.put(user.tenant, rule)
         return rule.id
 
-    async def remove_alert_rules(self, tenant: str, search: str) -> None:
-        """Remove the notification rules that `add_alert_rule` has made for a saved search."""
+    async def remove_search_rules(self, tenant: str, search: str) -> None:
+        """Remove the notification rules that `add_search_rule` has made for a saved search."""
         for each in (await self.load(tenant)).all:
             if each.condition.search == search and owns_search(each.condition):
                 await self._drop(tenant, each.condition)
@@ -232,7 +232,7 @@ class StoredRules:
         if condition.names and new.name != old.name:
             await self._searches.add(tenant, new)
         for rule in rules:
-            id_ = _alert_rule_id(rule.owner, new.name) if owns_search(rule) else rule.id
+            id_ = _search_rule_id(rule.owner, new.name) if owns_search(rule) else rule.id
             if condition.names:
                 moved = rule.replace(id=id_, search=new.name, name=change.title(rule.name))
                 await self._documents.put(tenant, moved)
@@ -257,10 +257,10 @@ class StoredRules:
 
 def owns_search(rule: NotificationRule) -> bool:
     """Whether a rule was made together with its saved search, so that both are removed together."""
-    return rule.trigger == "search" and rule.id == _alert_rule_id(rule.owner, rule.search)
+    return rule.trigger == "search" and rule.id == _search_rule_id(rule.owner, rule.search)
 
 
-def _alert_rule_id(owner: str, search: str) -> str:
+def _search_rule_id(owner: str, search: str) -> str:
     return f"alert-{hash_secret(f'{owner}/{search}')[:24]}"
 
 

@@ -97,7 +97,7 @@ class PipelineHandle(Protocol):
     def kind(self) -> str:
         """The kind of error that ended the process, such as `not-found` or `not-authorized`."""
 
-    async def last_words(self) -> str:
+    async def read_exit_reason(self) -> str:
         """Wait for the error message with which the process ended; empty if there is none."""
 
     def stop(self) -> None:

@@ -43,10 +43,10 @@ log = logging.getLogger(__name__)
 
 HOST_DOWN_RETRY_S = 1.0
 LIVE_VIEW_HINT_US = 10_000_000
-FIRST_LOOK_S, LONGEST_LOOK_S = 2.0, 60.0
+FIRST_VIDEO_CHECK_S, LONGEST_VIDEO_CHECK_S = 2.0, 60.0
 """First and longest interval between checks whether a source without video offers it now. Its
 encoder may only have started late."""
-_PATIENCE_FACTOR = 10
+_RECONNECT_WAIT_FACTOR = 10
 """If a source refuses a second session, checking for video means ending the first one, which loses
 a moment of audio. So the wait before each such reconnect grows by this factor."""
 _VIDEO_LOST = "the camera offers no video, which it had before; restart it if this lasts"
@@ -80,16 +80,16 @@ class _Camera:
     lost_packets: int = 0
     last_packet_us: int = 0
     had_video: bool = False
-    blind_tries: int = 0
+    forced_reconnects: int = 0
     """How often a session without video was ended to check for video, because the source refuses a
     second session."""
-    lookout: asyncio.Task[None] | None = None
+    video_search: asyncio.Task[None] | None = None
     """While the session has no video: the task that checks whether the source offers it now."""
 
-    def stop_lookout(self) -> None:
-        lookout, self.lookout = self.lookout, None
-        if lookout is not None and lookout is not asyncio.current_task():
-            lookout.cancel()
+    def stop_video_search(self) -> None:
+        video_search, self.video_search = self.video_search, None
+        if video_search is not None and video_search is not asyncio.current_task():
+            video_search.cancel()
 
     @property
     def is_recorded(self) -> bool:
@@ -245,7 +245,7 @@ class ConnectionManager:
             )
         if camera.is_recorded:
             state, cause, last_us = camera.state, None, stream.last_packet_us
-            reason = _SOUND_ONLY if camera.lookout else stream.notice
+            reason = _SOUND_ONLY if camera.video_search else stream.notice
         else:
             state, reason = CameraState.CONNECTING, camera.lack
             causes = {"": camera.cause, KEYLESS: GapCause.PROTOCOL}
@@ -291,7 +291,7 @@ class ConnectionManager:
 
     def _remove(self, key: CameraKey, cause: GapCause) -> None:
         camera = self._cameras.pop(key)
-        camera.stop_lookout()
+        camera.stop_video_search()
         if camera.timer is not None:
             camera.timer.cancel()
         if camera.attempt is not None:
@@ -375,23 +375,25 @@ class ConnectionManager:
         if camera.had_video:
             raise NoVideo(_VIDEO_LOST, GapCause.PROTOCOL)
 
-    async def _look_for_video(self, camera: _Camera, stream: AnySession) -> None:
+    async def _wait_for_video(self, camera: _Camera, stream: AnySession) -> None:
         """Reconnect a session without video once the source offers video.
 
         A second connection checks that at growing intervals. If the source refuses a second
         connection, the session is ended from time to time to find out.
         """
-        wait_s, waited_s, is_worth_a_try = FIRST_LOOK_S, 0.0, False
+        wait_s, waited_s, is_worth_a_try = FIRST_VIDEO_CHECK_S, 0.0, False
         while not is_worth_a_try:
             await asyncio.sleep(wait_s)
-            waited_s, wait_s = waited_s + wait_s, min(LONGEST_LOOK_S, 2 * wait_s)
+            waited_s, wait_s = waited_s + wait_s, min(LONGEST_VIDEO_CHECK_S, 2 * wait_s)
             try:
                 _close(second := await self._open(camera))
                 is_worth_a_try = has_video_track(second.tracks)
             except ConnectFailed:
-                patience_s = LONGEST_LOOK_S * _PATIENCE_FACTOR**camera.blind_tries
+                patience_s = (
+                    LONGEST_VIDEO_CHECK_S * _RECONNECT_WAIT_FACTOR**camera.forced_reconnects
+                )
                 is_worth_a_try = waited_s >= patience_s
-                camera.blind_tries += is_worth_a_try
+                camera.forced_reconnects += is_worth_a_try
             except Exception:
                 self.crashes += 1
                 log.exception("camera %s: internal error while connecting", camera.spec.key)
@@ -458,12 +460,12 @@ class ConnectionManager:
         if camera.stream is stream:  # the first packets may have ended the session
             self._poll_wheel.add(stream)
             if self._group and not (camera.had_video or _is_clip(camera)):
-                camera.lookout = self._group.create_task(self._look_for_video(camera, stream))
+                camera.video_search = self._group.create_task(self._wait_for_video(camera, stream))
 
     def _handle_end(self, stream: AnySession, failure: ConnectFailed) -> None:
         camera = self._streams.pop(stream)
         camera.stream = None
-        camera.stop_lookout()
+        camera.stop_video_search()
         camera.packets += stream.packets
         camera.bytes += stream.bytes
         camera.frames += stream.frames

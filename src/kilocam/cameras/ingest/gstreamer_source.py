@@ -286,7 +286,7 @@ async def explain_failure(
 ) -> ConnectFailed:
     """Add the reason why a pipeline ended, if there is one, and stop its process."""
     try:
-        reason = await running.last_words()
+        reason = await running.read_exit_reason()
     finally:
         running.stop()
     if not reason:

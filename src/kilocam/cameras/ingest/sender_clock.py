@@ -2,16 +2,16 @@
 
 from kilocam.media.rtsp import parse_sender_reports
 
-_ELAPSED_S = 10 * 365 * 86_400
+_MAX_UPTIME_S = 10 * 365 * 86_400
 """An NTP time of fewer seconds than this is taken for a sender's uptime, not for a date (RFC 3550
 section 6.4.1). The exception is a time close to ours, because NTP starts at zero again in 2036."""
-_RIGHT_S = 2 * 86_400
+_MAX_OFFSET_S = 2 * 86_400
 
 
 def clock_offset_s(rtcp: bytes, arrival_us: int) -> float | None:
     """The sender's clock minus ours; None if the compound packet does not tell the time."""
     for report in parse_sender_reports(rtcp):
         offset_s = (report.ntp_us - arrival_us) / 1e6
-        if report.ntp >> 32 >= _ELAPSED_S or abs(offset_s) < _RIGHT_S:
+        if report.ntp >> 32 >= _MAX_UPTIME_S or abs(offset_s) < _MAX_OFFSET_S:
             return round(offset_s, 1)
     return None

@@ -19,7 +19,7 @@ GROUP_RULE_KINDS = ("crowd", "left_object")
 MAX_UNSEEN_US = 65_000_000
 """Two positions of an object that are further apart in time belong to separate stays. Still objects
 are reported every 30 s, and tracking continues for 60 s without a detection."""
-_WIDTHS_HIGH = 3
+_PERSON_HEIGHT_PER_WIDTH = 3
 """A person's height divided by the width; converts box heights to widths."""
 
 Visit = tuple[int, int]
@@ -159,7 +159,7 @@ def _times_near(person: ObjectTrack, thing: Sequence[TrackPoint], reach: float) 
 
 def _reaches(person: TrackPoint, thing: TrackPoint, reach: float) -> bool:
     (x0, y0), (x1, y1), (_, _, w, h) = person.foot, thing.foot, person.box
-    across, along = (x1 - x0) / max(w, 1e-6), (y1 - y0) / max(h / _WIDTHS_HIGH, 1e-6)
+    across, along = (x1 - x0) / max(w, 1e-6), (y1 - y0) / max(h / _PERSON_HEIGHT_PER_WIDTH, 1e-6)
     return across**2 + along**2 <= reach**2
 
 

@@ -31,7 +31,7 @@ FOOT_JITTER = 0.02
 _STUDENT_T_95 = (4.30, 3.18, 2.78, 2.57, 2.45, 2.36, 2.31, 2.26, 2.23)
 """Student's t for 95 % and 2, 3, … degrees of freedom; the last value serves for all more."""
 KMH_PER_METRE_PER_SECOND = 3.6
-_ON_REQUEST = (UNKNOWN, PACKAGE)
+_COUNTED_ONLY_IF_NAMED = (UNKNOWN, PACKAGE)
 """Classes that a drawn rule counts only if it names them."""
 CONTINUED_VISIT = -1
 """The `ordinal` of a zone hit that is neither counted nor listed, but gives its event the zone and
@@ -71,7 +71,7 @@ def has_label(labels: frozenset[str], label: str) -> bool:
 
     Unknown things and parcels count only if they are named.
     """
-    return label in labels if labels else label not in _ON_REQUEST
+    return label in labels if labels else label not in _COUNTED_ONLY_IF_NAMED
 
 
 def zones_by_name(rules: Iterable[Rule]) -> Mapping[str, Zone]:
@@ -83,7 +83,11 @@ def find_hits(track: ObjectTrack, rule: Rule, zones: Mapping[str, Zone]) -> list
     """The hits of one object, sorted by time; none for group rules."""
     found = (hit for hit in _hits(track, rule, zones) if rule.schedule.holds(hit.at_us))
     if not has_label(rule_labels(rule), track.label):
-        if track.label in _ON_REQUEST and isinstance(rule.test, Zone) and rule.classes != {PACKAGE}:
+        if (
+            track.label in _COUNTED_ONLY_IF_NAMED
+            and isinstance(rule.test, Zone)
+            and rule.classes != {PACKAGE}
+        ):
             # Its event gets the zone all the same, by visits that are not counted.
             return [replace(hit, ordinal=CONTINUED_VISIT) for hit in found]
         return []

@@ -14,7 +14,7 @@ from kilocam.events.rules.track_rules import RuleHit
 
 UNCOUNTED = "uncounted"
 """The `kind` of a stored row that is no hit, but marks unexplained movement across a line."""
-MIN_WAYS = 2
+MIN_CROSSING_MOVEMENTS = 2
 """A picture leaves a mark if at least this number of its unexplained movements cross the line."""
 MIN_MARKS, MIN_SHARE = 4, 0.2
 """A line's count is a lower limit if hours with at least `MIN_MARKS` marks have, in total, at least
@@ -30,7 +30,7 @@ def find_marks(pictures: Iterable[AnalysedPicture], rules: Sequence[Rule]) -> It
             count = sum(
                 segments_touch(line.first, line.second, e[:2], e[2:]) for e in picture.missed
             )
-            if count >= MIN_WAYS and rule.schedule.holds(picture.at_us):
+            if count >= MIN_CROSSING_MOVEMENTS and rule.schedule.holds(picture.at_us):
                 yield RuleHit(
                     rule=rule.name,
                     kind=UNCOUNTED,

@@ -28,7 +28,7 @@ _SWEEP_EVERY_US = 6 * HOUR_US
 """At this interval a pass reads all stored days, to find long-lasting texts and late footage."""
 _CAMERAS_AT_ONCE = 20
 """Number of cameras per transaction, because a long transaction would delay live events."""
-_OF_PICTURES = (
+_PICTURE_DELETIONS = (
     "delete_captions",
     "delete_plates",
     "delete_faces",
@@ -41,7 +41,7 @@ _OF_PICTURES = (
 _ALL = ""
 _QUERIES = {
     SPEECH: (),
-    TEXT: _OF_PICTURES,
+    TEXT: _PICTURE_DELETIONS,
     _ALL: ("delete_repeats", "delete_rule_hits", "delete_windows", "delete_sums"),
 }
 """For each class whose events expire, the further queries that delete what goes with them."""

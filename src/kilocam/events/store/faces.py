@@ -86,7 +86,7 @@ class EventFaceStore:
         async with event_transaction(self._database, key.tenant) as transaction:
             await _save(transaction, key, event_id, face, person_id, is_news=False)
 
-    async def clear_most(self, tenant: str, person_id: str) -> None:
+    async def clear_person_in_batches(self, tenant: str, person_id: str) -> None:
         """Remove a person from events in short batches, so that `clear_person` has little left."""
         count = _EVENTS_AT_ONCE
         while count == _EVENTS_AT_ONCE:

@@ -65,7 +65,7 @@ _MEMORY = "128MB"
 _LONGEST_PAUSE_S = 60.0
 REBUILD_AFTER_US = 6 * HOUR_US
 """A failed index build is repeated after this time, not at each run: it may have taken an hour."""
-_DIMENSIONS_MOST = 4_000
+_MAX_INDEXED_DIMENSIONS = 4_000
 """The limit of pgvector for indexed halfvec columns."""
 
 
@@ -169,7 +169,7 @@ class PartitionMaintenance:
         self, session: Transaction, day: date, tenant: str, model: str, within: tuple[int, int]
     ) -> bool:
         length = await session.fetchval(_SQL["vector_length"], tenant, model, *within)
-        if length > _DIMENSIONS_MOST:
+        if length > _MAX_INDEXED_DIMENSIONS:
             return False
         name, table = index_name(day, tenant, model), f"likeness_{day:%Y%m%d}"
         statement = await session.fetchval(_SQL["vector_index"], name, table, length, tenant, model)

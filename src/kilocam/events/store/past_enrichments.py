@@ -22,7 +22,7 @@ _PAGE = 100
 MAX_PARTS = 300
 """Maximum number of an event's first contributions to load, about ten minutes. Those with its best
 pictures are loaded too."""
-_SEAM_US = SECOND_US
+_MAX_SENTENCE_PAUSE_US = SECOND_US
 """The longest pause between two transcripts that are joined into one sentence."""
 
 
@@ -102,7 +102,7 @@ class PastAudioStore(EnrichmentStore):
     async def _add(
         self, transaction: Transaction, key: CameraKey, new: Contribution, start_us: int
     ) -> None:
-        pause_us = _SEAM_US if new.label == SPEECH else self._max_pause_us
+        pause_us = _MAX_SENTENCE_PAUSE_US if new.label == SPEECH else self._max_pause_us
         around = new.first_us - pause_us, new.last_us + pause_us
         rows = await transaction.fetch(_SQL["audio_beside"], *key, new.label, new.sound, *around)
         if any(_is_same(new, each) for each in rows):
@@ -110,7 +110,7 @@ class PastAudioStore(EnrichmentStore):
         if new.sound and (near := [each["id"] for each in rows if each["is_imported"]]):
             new = replace(new, event_id=near[0], opens=False)
         joined = []
-        is_at_start, first_us = new.first_us - start_us <= _SEAM_US, new.first_us
+        is_at_start, first_us = new.first_us - start_us <= _MAX_SENTENCE_PAUSE_US, new.first_us
         for each in rows:  # earlier speech of this recording has ended at a pause
             is_outside = each["first_us"] > first_us or (
                 is_at_start and each["first_us"] < start_us
@@ -130,7 +130,7 @@ class PastAudioStore(EnrichmentStore):
 def _join_speech(new: Contribution, stored: Row) -> Contribution | None:
     """Join a new transcript with a stored one, under the stored id; None if they do not belong."""
     times_us = min(new.first_us, stored["first_us"]), max(new.last_us, stored["last_us"])
-    is_short = times_us[1] - times_us[0] < MINUTE_US - 2 * _SEAM_US
+    is_short = times_us[1] - times_us[0] < MINUTE_US - 2 * _MAX_SENTENCE_PAUSE_US
     if not (stored["is_imported"] and is_short and bool(new.text) == bool(stored["text"])):
         return None
     texts = sorted([(new.first_us, new.text), (stored["first_us"], stored["text"])])

@@ -98,7 +98,7 @@ async def save_reported_events(
     transaction: Transaction, tenant: str, events: Sequence[ReportedEvent]
 ) -> None:
     """Store reported events. The transaction must hold the locks of their cameras' partitions."""
-    news = await _news(transaction, tenant, events)
+    news = await _select_newer_states(transaction, tenant, events)
     if not news:
         return
     ids = [event.id for event in news]
@@ -131,7 +131,7 @@ async def _continued(transaction: Transaction, event: ReportedEvent) -> Reported
     return next((state for id_, state in states if state.id == id_), event)
 
 
-async def _news(
+async def _select_newer_states(
     transaction: Transaction, tenant: str, events: Sequence[ReportedEvent]
 ) -> list[ReportedEvent]:
     """The newest state of each event, if it is newer than the stored one."""

@@ -64,7 +64,7 @@ class RunningPipeline:
         self.gone = asyncio.Event()
         """Set when the pipeline has ended."""
 
-    async def last_words(self) -> str:
+    async def read_exit_reason(self) -> str:
         """`why`, which may arrive shortly after the connection ends."""
         await wait_for_event(self.gone, _REASON_S)
         return self.why

@@ -142,7 +142,16 @@ def aac_config_of_track(track: TrackLike) -> bytes:
 class _TrackState:
     """The state of one track while it is read."""
 
-    __slots__ = ("depacketizer", "order", "own", "report", "room", "skipping", "times", "track")
+    __slots__ = (
+        "batchable_fragments",
+        "depacketizer",
+        "order",
+        "own",
+        "report",
+        "skipping",
+        "times",
+        "track",
+    )
 
     def __init__(self, track: TrackLike, depacketizer: Depacketizer, *, skipping: bool) -> None:
         self.track = track
@@ -153,7 +162,7 @@ class _TrackState:
         self.report: SenderClock | None = None
         self.skipping = skipping
         """Whether units are dropped until the next key frame."""
-        self.room = 0
+        self.batchable_fragments = 0
         """Number of middle fragments of the current NAL unit that may be added in one batch."""
 
     def accepts(self, packet: RtpPacket) -> bool:
@@ -173,7 +182,7 @@ class _TrackState:
             newest=self.times.last or 0,
         )
 
-    def take_like_fragments(self, payload: bytes, start: int, stop: int) -> int:
+    def take_middle_fragments(self, payload: bytes, start: int, stop: int) -> int:
         """Add in one batch the fragments that follow the packet `payload[start:stop]`.
 
         They must have the same size and headers, and consecutive sequence numbers. Most of a key
@@ -185,14 +194,14 @@ class _TrackState:
         unpack = _FRAGMENT_HEADS[data_at].unpack_from
         before, sequence, after = unpack(payload, start)
         parts = []
-        for pos in range(stop, len(payload) - size + 1, size)[: self.room]:
+        for pos in range(stop, len(payload) - size + 1, size)[: self.batchable_fragments]:
             sequence = (sequence + 1) & 0xFFFF
             if unpack(payload, pos) != (before, sequence, after):
                 break
             parts.append(payload[pos + data_at : pos + size])
         self.depacketizer.extend(parts)
         self.order.push_next(len(parts))
-        self.room = 0
+        self.batchable_fragments = 0
         return stop + len(parts) * size
 
     def find_first_packet(self, payload: bytes, media_ts: int) -> bool | None:
@@ -314,8 +323,8 @@ class AccessUnitReader:
             if channel in rtp:
                 state = rtp[channel]
                 yield from self._take_rtp(state, payload[start:stop])
-                if state.room:
-                    stop = state.take_like_fragments(payload, pos, stop)
+                if state.batchable_fragments:
+                    stop = state.take_middle_fragments(payload, pos, stop)
             elif channel in self._rtcp:
                 self._take_rtcp(self._rtcp[channel], payload[start:stop])
             else:
@@ -337,7 +346,7 @@ class AccessUnitReader:
         out = self.flush()
         for state in self._states.values():
             state.report = None
-            state.order.start_anew()
+            state.order.reset_sequence()
         return out
 
     def _find_frame(self, payload: bytes, pos: int) -> int:
@@ -377,7 +386,7 @@ class AccessUnitReader:
             return self._decodable(state, units)
         is_usual = data[0] == _PLAIN_RTP and data[1] == state.own.payload_type and not lost
         if is_usual and isinstance(state.depacketizer, NalDepacketizer):
-            state.room = state.depacketizer.room_after(packet.payload)
+            state.batchable_fragments = state.depacketizer.count_batchable_fragments(packet.payload)
         return ()
 
     def _take_rtcp(self, state: _TrackState, data: bytes) -> None:

@@ -118,7 +118,7 @@ class NalDepacketizer(ABC):
             self._overflow(out)
         return out
 
-    def room_after(self, payload: bytes) -> int:
+    def count_batchable_fragments(self, payload: bytes) -> int:
         """How many more fragments of this size `extend` may add within the byte limit.
 
         `payload` is the packet just pushed. The result is 0 unless it is a middle fragment of a NAL

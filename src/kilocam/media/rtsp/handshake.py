@@ -47,7 +47,7 @@ _RTP_FRAME = 16
 """Size of a framed RTP packet up to the end of its SSRC."""
 _MAX_DEAD_SOURCES = 8
 _GSTREAMER_HINT = ", or begin its address with gst+rtsp://, which takes multicast and more"
-_NOT_OF_TRANSPORT = frozenset({403, 404, 453, 503})
+_FINAL_SETUP_REFUSALS = frozenset({403, 404, 453, 503})
 """Status codes of a refused SETUP after which no other transport is tried. All other codes may mean
 "unsupported transport", because many cameras do not use 461 for that."""
 _KEY_REFUSED = 463
@@ -403,7 +403,7 @@ class Handshake:
             f"{what} when {'UDP' if self._is_udp else 'TCP'} was asked for; check which transports "
             f'it allows and set transport = "auto"{_GSTREAMER_HINT}',
             status,
-            is_transport=status not in _NOT_OF_TRANSPORT,
+            is_transport=status not in _FINAL_SETUP_REFUSALS,
         )
 
     def _handle_play(self, response: Response) -> None:

@@ -34,7 +34,7 @@ _FEW_BLANK = re.compile(rb"[\r\n]{0,8}")
 _MAX_KEPT_BYTES = 64
 _BYTES_PER_STEP = 256
 """Searching this number of bytes counts as one step of work, like checking one possible frame."""
-_USUAL_SIGNS = 16
+_USUAL_DOLLAR_BYTES = 16
 """Number of `$` bytes that a video packet may contain by chance. Each further one counts as a step
 of work, because it must be checked as a possible frame."""
 UNLIMITED_STEPS = 1 << 62
@@ -151,7 +151,7 @@ def _search(
         if sure == _YES and data[at - 1] not in b"\r\n":
             sure = _is_sure(data, at, channels, max_frame)
             if (length := _length(data, at)) <= _LIKELY_FRAME:
-                steps += max(0, data.count(b"$", at, at + length) - _USUAL_SIGNS)
+                steps += max(0, data.count(b"$", at, at + length) - _USUAL_DOLLAR_BYTES)
         if sure == _YES:
             return skip_to(at)
         if sure == _UNKNOWN:

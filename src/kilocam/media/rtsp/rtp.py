@@ -90,7 +90,7 @@ class SequenceTracker:
         """Whether this is the next sequence number."""
         return self._next >= 0 and self._next & 0xFFFF == sequence
 
-    def start_anew(self) -> None:
+    def reset_sequence(self) -> None:
         """Forget the sequence numbers, so that any may come next.
 
         The count of lost packets stays.

@@ -79,7 +79,7 @@ class PeopleStores:
 
     async def remove_person(self, tenant: str, id_: str) -> None:
         """The person goes last, so a removal that was interrupted can be repeated."""
-        await self.events.clear_most(tenant, id_)
+        await self.events.clear_person_in_batches(tenant, id_)
         await self.people.remove(tenant, id_, partial(clear_person, tenant=tenant, person_id=id_))
         self.directory.refresh(tenant)
 

@@ -23,7 +23,7 @@ from kilocam.alerts import matcher
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.match import Check
 from kilocam.alerts.notifications.rules import may_know
-from kilocam.alerts.notifications.stored_rules import _alert_rule_id
+from kilocam.alerts.notifications.stored_rules import _search_rule_id
 from kilocam.core import format_time, now_us
 from kilocam.core.failures import TASK_FAILING, LastingFailure, current_failures
 from kilocam.core.units import HOUR_US
@@ -170,7 +170,7 @@ async def test_paused_rule_checks_no_pictures_until_its_pause_ends(api, model, m
 async def test_viewer_cannot_remove_a_search_by_a_rule_that_owns_it(api):
     ann, ben = await api.user("Ann", role="admin"), await api.user("Ben", role="viewer")
     ok(await save(ann, "dogs", classes=["dog"]))
-    id_ = _alert_rule_id(f"user/{user_id('Ben')}", "dogs")
+    id_ = _search_rule_id(f"user/{user_id('Ben')}", "dogs")
     owning = {"trigger": "search", "search": "dogs"}
     assert (await put_rule(ben, id_, **owning)).status_code == 403
     ok(await put_rule(ben, id_))

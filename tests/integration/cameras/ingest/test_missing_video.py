@@ -75,7 +75,7 @@ async def test_camera_that_comes_back_with_sound_only_has_a_gap_until_its_video_
 
 
 async def test_sound_is_recorded_without_a_break_until_a_late_encoder_has_started(monkeypatch):
-    monkeypatch.setattr(connection_manager, "FIRST_LOOK_S", 0.05)
+    monkeypatch.setattr(connection_manager, "FIRST_VIDEO_CHECK_S", 0.05)
     camera, sink = Camera(SOUND_ONLY), MemoryPieceSink()
     async with server(camera) as port, recording(port, sink) as status:
         await until(lambda: len(camera.writers) > 2 and status().state is CameraState.RECORDING)
@@ -93,8 +93,8 @@ async def test_session_whose_video_never_begins_is_not_recording():
 
 
 async def test_microphone_with_one_connection_is_interrupted_ever_more_rarely(monkeypatch):
-    monkeypatch.setattr(connection_manager, "FIRST_LOOK_S", 0.01)
-    monkeypatch.setattr(connection_manager, "LONGEST_LOOK_S", 0.01)
+    monkeypatch.setattr(connection_manager, "FIRST_VIDEO_CHECK_S", 0.01)
+    monkeypatch.setattr(connection_manager, "LONGEST_VIDEO_CHECK_S", 0.01)
     sink, refused = MemoryPieceSink(), []
 
     async def microphone(reader, writer):

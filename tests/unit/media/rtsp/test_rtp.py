@@ -78,7 +78,7 @@ def test_reset_tracker_accepts_any_number() -> None:
     order = SequenceTracker()
     order.push(10)
     assert order.expects(11)
-    order.start_anew()
+    order.reset_sequence()
     assert not order.expects(11)
     assert order.push(500) == 0
     assert order.highest == 500

@@ -23,16 +23,16 @@ class Receiver:
     at_once: int = 8
 
 
-class ReceiverLines:
+class ReceiverQueues:
     """Limits how many messages are under way to each receiver; there is no shared limit."""
 
     def __init__(self) -> None:
-        self._lines = WeakValueDictionary[tuple[str, str], asyncio.Semaphore]()
+        self._queues = WeakValueDictionary[tuple[str, str], asyncio.Semaphore]()
 
     async def send(self, tenant: str, receiver: Receiver, message: NotificationMessage) -> str:
         """Send when it is the message's turn; return the problem, or an empty text."""
         key = tenant, receiver.address
-        line = self._lines.setdefault(key, asyncio.Semaphore(receiver.at_once))
+        line = self._queues.setdefault(key, asyncio.Semaphore(receiver.at_once))
         try:
             async with asyncio.timeout(_MAX_WAIT_S):
                 await line.acquire()

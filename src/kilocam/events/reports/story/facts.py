@@ -10,7 +10,7 @@ from kilocam.core.types.geometry import Box
 from kilocam.core.types.object_classes import KINDS, VEHICLE
 from kilocam.events.kinds.event_attributes import FACE_KNOWN, FACE_STRANGER
 from kilocam.events.kinds.sounds import ALARMING_SOUNDS
-from kilocam.events.moves import sets_off, stops, whole_event
+from kilocam.events.moves import is_arrival, is_departure, whole_event
 from kilocam.events.search.ranking import fetch_events
 from kilocam.events.transactions import event_transaction, use_custom_plans
 from kilocam.events.types import Event
@@ -181,8 +181,8 @@ def cut_path(path: ObjectPath, event: Event) -> ObjectPath:
     from_us = event.start_us - _HIT_MARGIN_US
     return replace(
         path,
-        first_edge="" if sets_off(event) else path.first_edge,
-        last_edge="" if stops(event) else path.last_edge,
+        first_edge="" if is_departure(event) else path.first_edge,
+        last_edge="" if is_arrival(event) else path.last_edge,
         hits=tuple(each for each in path.hits if from_us <= each.at_us <= event.end_us),
         heading=path.heading if len(event.moves) == 1 else "",
     )

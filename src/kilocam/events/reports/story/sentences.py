@@ -17,7 +17,13 @@ from kilocam.core.languages.formats import format_length, quote
 from kilocam.core.types.object_classes import SPEECH, UNKNOWN
 from kilocam.core.units import SECOND_US
 from kilocam.events.kinds.event_attributes import DELIVERED, FACE_STRANGER
-from kilocam.events.moves import STAY_RULE_KINDS, has_only_stood, is_parked_thing, sets_off, stops
+from kilocam.events.moves import (
+    STAY_RULE_KINDS,
+    has_only_stood,
+    is_arrival,
+    is_departure,
+    is_parked_thing,
+)
 from kilocam.events.public_event import describe_plate
 from kilocam.events.reports.story.facts import NO_PATH, ObjectPath, StoryFacts
 from kilocam.events.reports.story.importance import rank_subject
@@ -130,7 +136,7 @@ def _tell_main(facts: StoryFacts, now_us: int) -> Iterator[list[StoryClause]]:
     is_gone, label = now_us - main.end_us > _GONE_US, sure_label(main)
     way = [(translate(_ARRIVALS[e]), main.start_us) for e in _ARRIVALS if e == path.first_edge]
     is_only_hit = main.start_us == main.end_us and any(e.kind in STAY_RULE_KINDS for e in path.hits)
-    if sets_off(main) and not is_only_hit:
+    if is_departure(main) and not is_only_hit:
         way.append((translate("set off"), main.start_us))
     way += [
         (translate(words, rule=quote(hit.title)), hit.at_us)
@@ -143,7 +149,7 @@ def _tell_main(facts: StoryFacts, now_us: int) -> Iterator[list[StoryClause]]:
         end = [
             (translate(_HEADINGS[e]), _best_moment(main)) for e in _HEADINGS if e == path.heading
         ]
-    if stops(main) and not is_only_hit:
+    if is_arrival(main) and not is_only_hit:
         end.append((translate("stopped"), main.end_us))
     subject, best_us = name_subject(facts), _best_moment(main)
     if label and main.label in facts.several:
@@ -151,7 +157,7 @@ def _tell_main(facts: StoryFacts, now_us: int) -> Iterator[list[StoryClause]]:
         text = translate("{things} were in view for {length}", things=subject, length=length)
         yield [StoryClause(text, main, best_us)]
         subject = translate("one of the {things}", things=_noun(label, 2))
-    elif not (sets_off(main) or stops(main)):
+    elif not (is_departure(main) or is_arrival(main)):
         way.append((_tell_stay(main, is_gone=is_gone), best_us))
     if clauses := [StoryClause(text, main, at_us) for text, at_us in (*way, *end)]:
         yield _join([replace(clauses[0], text=f"{subject} {clauses[0].text}"), *clauses[1:]])

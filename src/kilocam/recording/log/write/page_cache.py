@@ -34,7 +34,7 @@ class PageCacheLimit:
         self._lock = threading.Lock()
         self._cached: list[Path] = []
         """The newest sealed files, which are still in the page cache; oldest first."""
-        self._leaving: Path | None = None
+        self._evicting: Path | None = None
         self._sealed_us = clock.monotonic_us()
         self._written_bytes = 0
         """Bytes written to the disk since the newest file was sealed."""
@@ -46,7 +46,7 @@ class PageCacheLimit:
         files = [*self._cached, file]
         with self._lock:
             self._cached, self._sealed_us, self._written_bytes = files[-count:], now_us, 0
-            self._leaving = files[-count] if len(files) >= count else None
+            self._evicting = files[-count] if len(files) >= count else None
         for old in files[:-count]:
             with contextlib.suppress(OSError):  # retention may have deleted the file
                 self._disk.forget(old)
@@ -54,7 +54,7 @@ class PageCacheLimit:
     def make_room(self, size: int) -> None:
         """After a write of `size` bytes, evict about as many bytes of the oldest cached file."""
         with self._lock:
-            file, before = self._leaving, self._written_bytes
+            file, before = self._evicting, self._written_bytes
             self._written_bytes += size
         steps = (before + size) // STEP_BYTES
         if file is not None and steps > before // STEP_BYTES:
