@@ -29,19 +29,22 @@ from kilocam.events.kinds.analysis_results import Contribution
 KEY_FRAME_ARRIVAL_US = 4_000_000
 """A key frame older than this should have been stored already, so a missing one is an error."""
 PERIODIC_DETECTION_SHARE = 0.1
-"""Share of all workers' time for object detection in pictures without a change ..."""
+"""Share of all workers' time for running the detector on pictures that show no change."""
 MAX_SAVED_US = 5_000_000
-"""... and how much unused time is saved up at most. The budget starts full."""
+"""The most unused worker time that each budget saves up. Budgets start full."""
 TILING_SHARE = 0.2
-"""The same share for detection in enlarged parts of pictures, at the step `LOW`."""
+"""Share of all workers' time for detection in enlarged parts of pictures, at the step `LOW`."""
 ALIGNMENT_SHARE = 0.05
-"""The same for comparing the streams of quiet cameras, which are all due after a start."""
+"""Share of all workers' time for aligning the sub streams of quiet cameras with their main streams.
+After a start, all cameras are due for that at once."""
 _LOAD_NEARBY_S = 5.0
+"""Time limit for loading the stored objects around a late window."""
 _UNMEASURED = StreamMeasurement()
 LIVE_READ_US = 600_000
-"""Footage read after the start of a live window that is not followed."""
+"""How much footage of a live window is read if only its first picture is analysed."""
 COARSE_SAMPLING_AFTER_US = 10_000_000
-"""A window analysed so long after its end gets fewer pictures."""
+"""A window that is analysed more than this long after its end gets fewer of its pictures
+analysed."""
 
 
 class AnalysisRunner:
@@ -109,9 +112,9 @@ class AnalysisRunner:
         return outcome
 
     async def _load_nearby(self, job: ScheduledWindow) -> Sequence[Contribution]:
-        """The stored objects around a late window; without them it would open their events anew.
+        """Load the stored objects around a late window, so that it continues their events.
 
-        It does not wait for a database that is away, or that tenant would hold up the others.
+        Returns nothing if the database is unavailable: waiting would hold up other tenants.
         """
         load, span = self._options.load_objects, self._states.lacks(job.key, job.pending.start_us)
         if load and span and job.queue is WindowQueue.BACKLOG:
@@ -150,9 +153,9 @@ def plan_task(
     now_us: int,
     nearby: Sequence[Contribution] = (),
 ) -> AnalysisTask:
-    """The task of a window that the scheduler has chosen, with its footage, pictures and state.
+    """Build the worker's task for a scheduled window: footage range, sampling and camera state.
 
-    `nearby` is as in `DetectionStateStore.load`.
+    `nearby` are the stored objects around a late window (`DetectionStateStore.load`).
     """
     pending, previous = job.pending, job.previous
     is_backlog, is_follow_up = job.queue is WindowQueue.BACKLOG, job.queue is WindowQueue.FOLLOW_UP

@@ -16,7 +16,7 @@ Storage raises `ResultDeferred` and `ResultRejected` of `kilocam.events.kinds.an
 from kilocam.core import KilocamError
 
 MAX_ERROR_LENGTH = 300
-"""Characters. Messages of libraries can be pages long."""
+"""The most characters kept of a library's error message, which can be pages long."""
 
 
 def format_error(error: BaseException) -> str:

@@ -13,13 +13,20 @@ from kilocam.cameras.types.analysis_effort import FailingCamera
 from kilocam.core import MINUTE_US, SECOND_US, CameraKey, Clock
 from kilocam.events.kinds.analysis_results import SkipReason
 
-MIN_FAILURES, WITHIN_US = 5, 5 * MINUTE_US
+MIN_FAILURES = 5
+"""A camera is reported after this number of failed windows within `WITHIN_US`."""
+WITHIN_US = 5 * MINUTE_US
+"""Failures older than this are forgotten."""
 MIN_DURATION_US = 20 * SECOND_US
-"""A restart or one damaged GOP makes windows fail for a shorter time."""
+"""Failures must span this time to be reported. A restart or one damaged GOP is over sooner."""
 SUCCESSES_TO_END = 15
-"""In a row. Earlier failures still count afterwards, so the next one is reported at once."""
-_MAX_REPORTED, _MAX_DETAILS = 2000, 100
-"""The report is one message. Health finds further cameras later, in the database."""
+"""A camera is no longer reported after this number of successful windows in a row. Its earlier
+failures still count, so the next failure is reported at once."""
+_MAX_REPORTED = 2000
+"""The most cameras in a report, which must fit into one message. Health finds further ones later,
+in the database."""
+_MAX_DETAILS = 100
+"""Only this number of cameras in a report carry the text of their error."""
 
 
 @dataclass(slots=True)
@@ -38,7 +45,7 @@ class FailingCameras:
         self._failures: dict[CameraKey, _Failures] = {}
 
     def record_failure(self, key: CameraKey, reason: SkipReason, error: Exception) -> None:
-        """A window could not be analysed or stored."""
+        """Record that a window of a camera could not be analysed or stored."""
         now_us, known = self._clock.monotonic_us(), self._failures.get(key)
         since_us = known.latest.since_us if known else self._clock.wall_us()
         latest = FailingCamera(key, reason.value, since_us, str(error)[:MAX_ERROR_LENGTH])
@@ -47,7 +54,7 @@ class FailingCameras:
         known.times_us.append(now_us)
 
     def record_success(self, key: CameraKey) -> None:
-        """A window was analysed and stored."""
+        """Record that a window of a camera was analysed and stored."""
         if known := self._failures.get(key):
             known.success_count += 1
 

@@ -17,7 +17,7 @@ _NEEDS = {
     "0x1002": "AMD graphics need AMD's library AMF",
     "0x10de": "NVIDIA cards need NVIDIA's driver with libnvcuvid",
 }
-"""By the maker's number on the PCI bus."""
+"""What hardware decoding requires of a graphics card, by its PCI vendor id."""
 _NO_DECODER = "FFmpeg has no decoder for it"
 
 
@@ -55,7 +55,7 @@ class HardwareDecoders:
         self._find = find
         self.devices: DecoderDevices = ()
         self.summary = "software, while the devices are tried"
-        """What decodes, and why no device does."""
+        """For the user: which device decodes, or why software does."""
 
     async def choose(self) -> None:
         """Find the devices, which may take a minute."""
@@ -67,7 +67,7 @@ class HardwareDecoders:
             self.summary = f"software, because {await asyncio.to_thread(explain_no_device)}"
 
     def give_up(self, error: Exception) -> None:
-        """A worker has crashed or hung, perhaps in a driver."""
+        """Stop using devices, because a worker has crashed or hung, perhaps in their driver."""
         if self.devices:
             _log.warning("analysis decodes in software until the next start: %s", error)
             self.summary = f"software until the next start, because a device failed: {error}"

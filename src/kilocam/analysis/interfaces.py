@@ -26,7 +26,7 @@ class WindowSource(Protocol):
         """Wait for the next change of the partition leases."""
 
     async def release(self, partition: int) -> None:
-        """Return a partition after `LeaseReturnRequested`."""
+        """Give up the lease of a partition after `LeaseReturnRequested`."""
 
     def read(
         self, partition: int, after: StreamPosition | None
@@ -37,7 +37,7 @@ class WindowSource(Protocol):
         """
 
     async def unread(self, partition: int, after: StreamPosition | None) -> StreamBacklog | None:
-        """The messages after a position; None if there are none."""
+        """The age and end of a partition's messages after a position; None if there are none."""
 
 
 class TaskWorkers[TaskT, OutcomeT](Protocol):
@@ -66,11 +66,12 @@ class AnalysisSummary:
     grey: Grey | None
     """The window's key frame in greyscale, reduced."""
     blocks: PixelBlocks | None = None
-    """A sample of its unscaled pixels."""
+    """A sample of the key frame's unscaled pixels, for the checks of camera health."""
     has_audio: bool
     """The camera sends audio in a codec that can be decoded."""
     since_us: int | None = None
-    """Start of the camera's first offered footage, or earlier; None: the start of the window."""
+    """The camera's earliest footage that this analyst is responsible for starts at or after this
+    time. None: at the start of this window."""
     key_frames_only: bool = False
     """Object detection is short of time, so less urgent services should pause."""
     objects: tuple[Contribution, ...] = ()

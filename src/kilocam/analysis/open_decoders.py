@@ -14,7 +14,8 @@ from kilocam.core import CameraSession, Piece
 from kilocam.media.codecs.video_decoder import StreamDecoder
 
 MAX_PIXELS = 25_000_000
-"""Of one picture of each open decoder, which holds several: some 250 MB in all."""
+"""Limit for the sum of the picture sizes of all open decoders. Each decoder holds several pictures,
+so this is some 250 MB."""
 _UNUSED_S = 15.0
 
 
@@ -30,7 +31,7 @@ class OpenDecoders:
     def __init__(self, fallback: PictureSource) -> None:
         self._fallback = fallback
         self._streams: dict[tuple[str, str], _OpenStream] = {}
-        """The least recently used one first."""
+        """The open decoder of each (tenant, camera), the least recently used one first."""
 
     def __call__(self, footage: StoredPieces, from_us: int) -> Iterator[Picture]:
         """Yield pictures from `from_us` on, in presentation order."""
@@ -46,7 +47,7 @@ class OpenDecoders:
         return stream.pictures(new, from_us)
 
     def close_unused(self) -> None:
-        """Free the memory of cameras that are not followed any more, or not by this worker."""
+        """Close decoders that have not been used lately, and the oldest beyond `MAX_PIXELS`."""
         pixels, oldest_s = (
             sum(e.pixels for e in self._streams.values()),
             time.monotonic() - _UNUSED_S,
@@ -58,7 +59,7 @@ class OpenDecoders:
 
 
 class _OpenStream:
-    """The position in one session: in its packets, and in its pictures."""
+    """An open decoder for one camera session, and how far it has read and decoded."""
 
     def __init__(self, session: CameraSession) -> None:
         self._name = _name(session)
@@ -67,16 +68,17 @@ class _OpenStream:
         self._last_piece: Piece | None = None
         self._encoded: deque[EncodedPicture] = deque()
         self._decoded: deque[StoredPicture] = deque()
-        """It begins with the picture that was yielded last, which the caller may not have used."""
+        """Decoded pictures. The first is the one yielded last, kept because the caller may need it
+        again."""
         self._dropped_us = 0
-        """Pictures up to this time are gone."""
+        """Pictures up to this time have been discarded, and cannot be yielded again."""
         self.pixels = 0
         self.used_s = 0.0
 
     def unread(
         self, session: CameraSession, pieces: list[Piece], from_us: int
     ) -> list[Piece] | None:
-        """The pieces after those that were read; None if this stream cannot continue with them."""
+        """The given pieces that are new to this decoder; None if it cannot continue with them."""
         if _name(session) != self._name or from_us <= self._dropped_us:
             return None
         new = list(takewhile(lambda piece: piece != self._last_piece, reversed(pieces)))
@@ -91,7 +93,7 @@ class _OpenStream:
         return self._decode(from_us)
 
     def _skip_to_key_frame(self, from_us: int) -> None:
-        """Leave out the frames before the last key frame that no wanted picture precedes."""
+        """Drop the undecoded frames before the key frame that `from_us` is decoded from."""
         skipped, latest_us = 0, 0
         for number, (sample, _) in enumerate(self._encoded):
             if sample.key and number:

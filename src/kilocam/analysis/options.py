@@ -10,7 +10,7 @@ from kilocam.events.kinds.analysis_results import Contribution
 from kilocam.recording.types.sub_streams import MAX_KEY_FRAME_DISTANCE_US
 
 LoadObjects = Callable[[CameraKey, int, int], Awaitable[Sequence[Contribution]]]
-"""Gives the stored detections of a camera's windows that begin in a range."""
+"""Gives the stored detections of a camera's windows that begin between two times."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -21,26 +21,30 @@ class AnalysisOptions:
     labels: Callable[[CameraKey], frozenset[str] | None] = lambda _: None
     """Gives the labels to detect for a camera; None: all."""
     needs_pictures: Callable[[CameraKey], bool] = lambda _: False
-    """Whether no residual may replace the key frames of a camera now."""
+    """Says whether a camera's key frames must be decoded now, even if a residual shows no
+    motion."""
     load_objects: LoadObjects | None = None
-    """With it, windows that are caught up late continue stored events."""
+    """Loads the stored objects around a late window, so that it continues their events."""
     busy_s: Callable[[], float] = float
+    """Gives the total time that all workers have spent on tasks; the load is measured from it."""
     worker_count: Callable[[], int] = lambda: 1
-    """They give the time that all workers have spent on tasks, and how many may share it. The
-    effort follows these."""
+    """Gives the number of workers that can share the load."""
     key_frame_waits_s: tuple[float, ...] = (0.3, 0.6, 1.2)
     """Waits before each new attempt if only a part of the key frame has arrived yet."""
     max_key_frame_distance_us: int = MAX_KEY_FRAME_DISTANCE_US
-    """The largest distance between a window and its key frame."""
+    """A window whose key frame is more than this earlier is skipped: decoding would cost too
+    much."""
     write_timeout_s: float = 15.0
     writer: ResultWriterOptions = field(default_factory=ResultWriterOptions)
     longest_retry_s: float = 5.0
     """Longest wait between two attempts to reach the queue or the database."""
     max_in_memory: int = 300_000
-    """Windows that are pending, or skipped and not stored yet, before reading pauses."""
+    """Reading from the queue pauses while more windows are pending, or skipped and not stored
+    yet."""
     backlog_age_us: int = 30_000_000
-    """Older windows in the queue are read as a backlog, beside live windows ..."""
+    """If the oldest unread message is older than this, a second reader takes the unread ones, so
+    that live windows do not wait."""
     backlog_delay_s: float = 3.0
-    """... after this delay, when some live windows are known."""
+    """The second reader starts after this delay, when some live windows are known."""
     handover_timeout_s: float = 3.0
     """Time to finish running analyses when the lease of a partition must be returned."""

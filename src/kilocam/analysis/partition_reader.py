@@ -21,7 +21,8 @@ from kilocam.core.bus import StreamBacklog, StreamPosition
 from kilocam.events.kinds.analysis_results import ResumePoint
 
 BACKLOG_READ_DELAY_S = 0.000_2
-"""Pause between two backlog windows of all partitions: an hour of 1000 cameras in 6 minutes."""
+"""Pause for each window read from an outage, over all partitions, to leave time for live windows.
+An hour of 1000 cameras is read in 6 minutes."""
 
 
 @dataclass(slots=True, kw_only=True)
@@ -39,7 +40,7 @@ class PartitionReader:
     clock: Clock
     on_offered: Callable[[], None]
     wait_until_settled: Callable[[], Awaitable[None]]
-    """Returns when another window was analysed or skipped."""
+    """Waits until one more window has been analysed or skipped, which frees memory."""
     _backlog_lock: asyncio.Lock = field(default_factory=asyncio.Lock, init=False)
     """Lets one partition at a time read its backlog."""
 
@@ -76,9 +77,10 @@ class PartitionReader:
     async def _read_backlog(
         self, partition: int, lease: LeasedPartition, resume: ResumePoint, end: StreamPosition
     ) -> None:
-        """Read the windows that an outage left, up to the first live one.
+        """Read the windows that an outage left in the queue, up to the position `end`.
 
-        The backlog starts when all are read or memory is half full: its newest windows come first.
+        Their analysis waits until all are read or memory is half full, so that the newest come
+        first.
         """
         checkpoint = lease.checkpoint
         assert checkpoint is not None
@@ -120,7 +122,7 @@ class PartitionReader:
     async def _find_backlog(
         self, partition: int, after: StreamPosition | None
     ) -> StreamBacklog | None:
-        """The unread messages if they are old enough for a reader of their own, else None."""
+        """The partition's unread messages, if they are old enough to need a second reader."""
         backlog = await self.retry.attempt_until_done(
             "read", lambda: self.source.unread(partition, after)
         )

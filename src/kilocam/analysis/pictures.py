@@ -26,11 +26,11 @@ class Picture(Protocol):
 
     @property
     def width(self) -> int:
-        """In pixels, before scaling."""
+        """Width of the picture in pixels, before any scaling."""
 
     @property
     def height(self) -> int:
-        """In pixels, before scaling."""
+        """Height of the picture in pixels, before any scaling."""
 
     def rgb(self, width: int, height: int) -> NDArray[np.uint8]:
         """The whole picture scaled to height x width x 3, without keeping its aspect ratio."""
@@ -43,8 +43,8 @@ PictureSource = Callable[[StoredPieces, int], Iterator[Picture]]
 """Yields the pictures from a given time on, in presentation order, and decodes them on demand. It
 raises `FootageError` if the footage cannot be decoded."""
 ResidualSource = Callable[[StoredPieces, int], NDArray[np.uint8] | None]
-"""Gives the brightness of one predicted frame from a given time on, decoded without the pictures
-that it refers to; None if there is none."""
+"""Gives the residual of one predicted frame from a given time on, or None. That is the frame's
+brightness decoded without the pictures it refers to, so it shows only what has changed."""
 
 
 def picture_at(pictures: PictureSource, footage: StoredPieces, at_us: int, what: str) -> Picture:
@@ -70,4 +70,7 @@ class PieceSource(Protocol):
     """Stored footage (`kilocam.recording.log` or `kilocam.recording.footage_server`)."""
 
     async def read(self, key: CameraKey, from_us: int, to_us: int) -> StoredPieces:
-        """Pieces of [from, to), from the last key frame at or before `from_us`; empty: none."""
+        """Read the pieces of [from, to), starting at the last key frame at or before `from_us`.
+
+        The result is empty if there is no footage.
+        """

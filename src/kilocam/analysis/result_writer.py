@@ -1,10 +1,11 @@
-"""Stores the results of analysis. A window counts as settled only after its result is stored.
+"""Stores the results of analysis. A window counts as done (settled) only after that.
 
-Results with objects are written at once, those of a follow-up only if an event has news. Most
-windows have none: these results are collected for a moment and written together, and so are skipped
-windows. While the database is unavailable, writes are repeated. If only one result cannot be stored
-yet, it is deferred, and its camera waits for it.
-A result that can never be stored is counted as skipped.
+Results with objects are written at once; those of a follow-up only if an event has opened or
+changed. Most windows have no objects. Their results are collected for a moment and written
+together, and so are skipped windows.
+
+While the database is unavailable, writes are repeated. If only one result cannot be stored yet, it
+is deferred, and its camera waits for it. A result that can never be stored is counted as skipped.
 """
 
 import asyncio
@@ -42,14 +43,15 @@ from kilocam.events.kinds.analysis_results import (
 _log = logging.getLogger(__name__)
 
 FAILURES_BEFORE_WARNING = 3
-"""After so many failures in a row the cause is the workers, not the footage of one camera."""
+"""After this number of failures in a row, the workers are the likely cause, not one camera."""
 MAX_SKIPPED_BATCH = 5_000
 """Skipped windows stored in one transaction."""
 _TICK_S = 0.5
 _FOLLOWED_INTERVAL_S = 0.2
-"""The longest wait of a result without objects while its camera may have a follow-up."""
+"""The interval for writing results without objects at steps of effort with follow-ups. A camera
+gets no follow-up until its last result is stored."""
 _QUIET_SHARE = 0.7
-"""Of the time until a quiet camera's next analysis, for which its result may wait."""
+"""A quiet camera's result may stay unwritten for this share of the time until its next analysis."""
 _UNCOUNTED = StageCount()
 
 
@@ -58,11 +60,13 @@ class ResultWriterOptions:
     """Intervals between writes."""
 
     empty_interval_s: float = 0.5
-    """For results without objects. Their cameras are not analysed again until then."""
+    """Interval for writing results without objects. Their cameras are not analysed again until
+    then."""
     checkpoint_interval_s: float = 4.0
-    """For skipped windows and checkpoints; many skipped windows are written sooner."""
+    """Interval for writing skipped windows and checkpoints; many skipped windows are written
+    sooner."""
     deferred_interval_s: float = 2.0
-    """For deferred results."""
+    """Interval between attempts to write a result that could not be stored yet."""
 
 
 @dataclass(slots=True)
@@ -71,16 +75,17 @@ class LeasedPartition:
 
     reader: asyncio.Task[None]
     checkpoint: CheckpointTracker | None = None
-    """None until the checkpoint is loaded."""
+    """Tracks how far the partition is done; None until the stored checkpoint is loaded."""
     first_us: dict[CameraKey, int] = field(default_factory=dict)
     """Start of the first window of each camera that was offered under this lease."""
     offered_us: dict[CameraKey, int] = field(default_factory=dict)
     """When the last window of each camera arrived."""
     backlog_start_us: int | None = None
-    """Start of the oldest window of the backlog until all of it is read."""
+    """Start of the oldest window that an outage left in the queue; None once all of them are
+    read."""
 
     def since_us(self, key: CameraKey, at_us: int) -> int:
-        """Start of the camera's footage that is not analysed yet, or earlier."""
+        """A time no later than `at_us` and the camera's first window under this lease."""
         return min(at_us, self.first_us.get(key, at_us), self.backlog_start_us or at_us)
 
 
@@ -100,7 +105,7 @@ class _StageTotal:
 
 
 def _without_previous(outcome: AnalysisOutcome) -> AnalysisOutcome:
-    """Events that began in the rest of the previous window now begin in this one."""
+    """Drop the previous window's findings; events that opened there open in this window instead."""
     assert outcome.previous_findings is not None
     opened = {each.event_id for each in outcome.previous_findings.objects if each.opens}
     objects = tuple(
@@ -197,7 +202,7 @@ class ResultWriter:
             await self._write_pending(result)
 
     def give_up(self, job: ScheduledWindow, reason: SkipReason, error: Exception) -> None:
-        """Skip a window whose analysis failed finally."""
+        """Skip a window whose analysis has failed and is not repeated."""
         self._retry.retries[reason] += 1
         if reason is SkipReason.FAILED:
             self.count_failure(error)
@@ -285,7 +290,7 @@ class ResultWriter:
             self._settle_position(job.partition, job.pending.position)
 
     def _is_current(self, result: _PendingResult) -> bool:
-        """Whether its partition is still leased, and under the same lease."""
+        """Whether the result's partition is still held under the lease in which it was analysed."""
         return self._partitions.get(result.job.partition) is result.lease
 
     def _result(
@@ -347,7 +352,10 @@ class ResultWriter:
                 await self._write_empty()
 
     def _can_wait(self, result: _PendingResult) -> bool:
-        """A transaction costs more than a quiet window, whose camera may have nothing else due."""
+        """Whether a result without objects can wait for a larger batch without delaying its camera.
+
+        A transaction costs more than the analysis of a quiet window.
+        """
         job, outcome, pending = result.job, result.outcome, result.job.pending
         follow_up_us = QUIET_FOLLOW_UP_US if pending.is_watched else math.inf
         next_us = min(pending.usual_length_us, follow_up_us)

@@ -1,4 +1,8 @@
-"""Analyses a window of a sub stream in a worker: reads it, aligns it, and compares when due."""
+"""Analyses a window of a camera's sub stream in a worker.
+
+Its pictures are mapped onto the main stream in place and time. When due, the two streams are
+compared to measure that mapping again.
+"""
 
 import time
 from collections.abc import Callable
@@ -16,7 +20,7 @@ from kilocam.recording.types.sub_streams import sub_stream_key
 
 
 def footage_to_read(task: AnalysisTask) -> tuple[CameraKey, int, int]:
-    """The stream and the times [from, to) of a task that has a `footage_range`."""
+    """The stream (main or sub) and the times [from, to) whose footage a task needs."""
     assert task.footage_range is not None
     from_us, to_us = task.footage_range
     if task.sub_stream is None:
@@ -69,7 +73,7 @@ def analyse_sub_stream(
 def _compare(
     task: AnalysisTask, known: StreamMeasurement, read: FootageLookup, pictures: PictureSource
 ) -> tuple[StreamMeasurement, float, StageCount]:
-    """What is known afterwards, the sub stream's own aspect ratio, and the cost."""
+    """Compare the two streams; return the new measurement, the sub stream's aspect and the cost."""
     started_ns = time.process_time_ns()
     at_us, session = task.window.start_us, task.footage[-1][0].session
     found = compare_streams(

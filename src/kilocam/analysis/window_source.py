@@ -1,4 +1,4 @@
-"""Offered windows from the queue: partition leases and an ordered reader for each partition."""
+"""Reads windows from the message queue: partition leases, and an ordered reader for each."""
 
 import logging
 from collections.abc import AsyncGenerator, Sequence
@@ -24,7 +24,7 @@ class BusWindowSource:
         return await self._leases.next()
 
     async def release(self, partition: int) -> None:
-        """Return a partition."""
+        """Give up the lease of a partition, so that another analyst can take it."""
         await self._leases.release(partition)
 
     async def read(
@@ -50,5 +50,5 @@ class BusWindowSource:
                 yield refs, message.position
 
     async def unread(self, partition: int, after: StreamPosition | None) -> StreamBacklog | None:
-        """The messages of a partition after a position."""
+        """The age and end of a partition's messages after a position; None if there are none."""
         return await self._bus.partition_backlog(whole_partition(partition), after=after)

@@ -1,4 +1,4 @@
-"""The spans of analysis in the trace of a window; the recorder sends the root span."""
+"""Adds the steps of analysis to a window's OpenTelemetry trace, which the recorder begins."""
 
 from collections.abc import Awaitable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager
@@ -12,14 +12,14 @@ from kilocam.events.kinds.analysis_results import SkippedWindow, WindowResult
 
 
 def trace_received(refs: Iterable[GopRef], partition: int, position: StreamPosition) -> None:
-    """Note that windows came from the queue."""
+    """Add a span to the trace of each window that has arrived from the queue."""
     for ref in refs if is_tracing() else ():
         with window_span("receive window", ref):
             describe_span({"kilocam.partition": partition, "kilocam.position": str(position)})
 
 
 def trace_skipped(windows: Iterable[SkippedWindow]) -> None:
-    """Note that windows are counted as skipped."""
+    """Add a span with the reason to the trace of each skipped window."""
     for each in windows if is_tracing() else ():
         with window_span("skip window", each.window):
             describe_span({"kilocam.reason": each.reason.value})
@@ -41,7 +41,7 @@ async def traced_analysis(
 
 @contextmanager
 def storing_spans(results: Iterable[WindowResult]) -> Iterator[None]:
-    """A span for each result of one transaction, with the ids of its events."""
+    """Time the block that stores results: a span in each window's trace, with its event ids."""
     with ExitStack() as spans:
         for result in results if is_tracing() else ():
             spans.enter_context(window_span("store result", result.window))

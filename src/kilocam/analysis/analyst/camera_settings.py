@@ -20,7 +20,9 @@ _REFRESH_S = 30.0
 
 
 class CameraAnalysisSettings:
-    """An `AnalysisObserver`; `run` updates the settings.
+    """Caches each camera's weight and labels; `run` keeps them current.
+
+    As an `AnalysisObserver` it learns which tenants have cameras in this process.
 
     Args:
         database: has the settings of the cameras.

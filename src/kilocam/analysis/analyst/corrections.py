@@ -44,9 +44,10 @@ class _TenantCorrections:
 
 
 class CorrectionCache:
-    """Loads them before they are used, so that no dismissed object opens an event after a start.
+    """Caches the corrections, rules and filters of each tenant's cameras.
 
-    While the database is away, the last known ones apply.
+    They are loaded before the first analysis, so that no dismissed object opens an event after a
+    start. While the database is unavailable, the last known ones apply.
     """
 
     def __init__(self, database: TenantDatabase, clock: Clock) -> None:
@@ -55,9 +56,9 @@ class CorrectionCache:
         self._tenants: dict[str, _TenantCorrections] = defaultdict(_TenantCorrections)
 
     async def of_camera(self, key: CameraKey) -> CameraCorrections:
-        """The corrections of a camera; they are loaded again after 2 s.
+        """The corrections of a camera, loaded again if they are older than 2 s.
 
-        Other tasks go on meanwhile with those of up to 4 s ago, or all workers would stand still.
+        While one task loads, the others use corrections up to 4 s old, or all workers would wait.
         """
         known = self._tenants[key.tenant]
         if known.is_due(self._clock.monotonic_us() - (_FRESH_US if known.lock.locked() else 0)):
@@ -67,11 +68,11 @@ class CorrectionCache:
         return known.by_camera.get(key.camera, NO_CORRECTIONS)
 
     def parcel_areas(self, key: CameraKey) -> Sequence[ParcelArea]:
-        """As of the tenant's last analysis; they are rules too, and are loaded with the others."""
+        """The camera's areas for parcels, as loaded with its tenant's corrections."""
         return self._tenants[key.tenant].parcel_areas.get(key.camera, ())
 
     def state_boxes(self, key: CameraKey) -> Sequence[StateBox]:
-        """The taught ones, in the same way: a tenant without any needs no further transaction."""
+        """The camera's boxes whose states users have taught, as loaded with the corrections."""
         return self._tenants[key.tenant].state_boxes.get(key.camera, ())
 
     async def _refresh(self, tenant: str, known: _TenantCorrections) -> None:

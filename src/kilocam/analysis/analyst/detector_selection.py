@@ -69,7 +69,8 @@ _STATUS_INTERVAL_S = 5.0
 _RETRY_US = 300_000_000
 """A default detector whose worker crashed or timed out is tried again after this time."""
 _COMPARISON_OPTIONS = PoolOptions(workers=1, start_s=180.0)
-"""Long timeout, because a busy machine starts slowly and three failures end a trial."""
+"""The canary's worker gets a long time to start: a busy machine is slow, and three failures end a
+trial."""
 _LARGE_TASK_S, _LARGE_RSS_BYTES = 300.0, 3 * 1024**3
 """A large detector may take seconds for each run, and a window may need dozens of runs."""
 
@@ -103,7 +104,7 @@ class DetectorSelection:
         self._trial: CanaryTrial | None = None
         self._problem = ""
         self.accelerator = settings.accelerator
-        """The one in use."""
+        """The accelerator in use; the CPU after the configured one has failed."""
         self._accelerator_problem = ""
         self.decoders = HardwareDecoders()
         self._written_devices: list[str] = []
@@ -114,7 +115,7 @@ class DetectorSelection:
         self._fallback = ""
         """Why the default detector does not run; empty if it does, or another one is configured."""
         self._files: object = None
-        """The state of its files when it was last tried."""
+        """The state of the default detector's files when it was last tried, to notice changes."""
         self._retry_us: int | None = None
         self._switching = asyncio.Lock()
         self._switched = asyncio.Event()
@@ -202,7 +203,7 @@ class DetectorSelection:
             self._use(self._active)
 
     def guard(self, workers: _Workers) -> _Workers:
-        """Wrap workers, so that a window waits for the fall-back if model or device have gone."""
+        """Wrap workers: if the model or device fails, their windows wait for the fall-back."""
         return _GuardedWorkers(workers, self)
 
     async def run(self, likeness_problem: Callable[[], str] = str) -> None:
@@ -263,7 +264,7 @@ class DetectorSelection:
         return str(error)
 
     async def _switch(self, reference: str) -> None:
-        """Use another detector; the canary is then compared with that one."""
+        """Make all pools use another detector, and compare the canary with that one."""
         current = load_manifest(reference, self._directory)
         if current != self._current:
             await self._load_canary(current)
@@ -416,7 +417,7 @@ class DetectorSelection:
 
 
 def _widen_limits(pool: _DetectingPool, manifest: ModelManifest) -> None:
-    """Keep the workers of a large detector from being taken for hung or leaking ones."""
+    """Raise the time and memory limits for a large detector, whose workers would be killed."""
     if manifest.runtime in (YOLOX_RUNTIME, *ONNX_RUNTIMES) and manifest.name != YOLOX_MODEL:
         pool.options = replace(
             pool.options,

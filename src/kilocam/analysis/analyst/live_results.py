@@ -34,7 +34,7 @@ _log = logging.getLogger(__name__)
 
 
 class LiveResultStorage(WindowWriter):
-    """Stores live analysis. It first records which classes were not searched for."""
+    """Stores the results of live analysis, and notes which classes were disabled for them."""
 
     def __init__(self, database: TenantDatabase, disabled_classes: DisabledClassLog) -> None:
         super().__init__(
@@ -63,7 +63,7 @@ class LiveResultStorage(WindowWriter):
 
     @override
     async def add_objects(self, window: Window, objects: Sequence[Contribution]) -> None:
-        """Store the objects of a strong look, and pass them on like all others."""
+        """Store the objects that the second detector found, and pass them to `on_saved`."""
         await super().add_objects(window, objects)
         self.on_saved(window, objects)
 
@@ -73,7 +73,10 @@ class LiveResultStorage(WindowWriter):
 
 
 def picture_health_service(database: TenantDatabase) -> PictureHealthService:
-    """The service; it stores no faults of cameras with `health = false`."""
+    """Build the service that finds faults of pictures, such as a covered or moved camera.
+
+    It stores no faults of cameras with `health = false`.
+    """
     store, views = CameraFaultStore(database), ViewStore(database)
 
     async def save(tenant: str, verdicts: Sequence[FaultVerdict]) -> Sequence[FaultVerdict]:

@@ -1,4 +1,4 @@
-"""The operation `analyse_windows`: it goes through the time of one camera after the other.
+"""The operation `analyse_windows`: analyses skipped windows later, camera by camera.
 
 A step searches an hour, analyses the first five minutes that need it in the worker of back-fill,
 and stores them together with the checkpoint.
@@ -32,11 +32,12 @@ from kilocam.recording.log.gop_tracker import WINDOW_US, GopTracker
 
 _COUNTS = ("analysed", "events", "unreadable", "away", "no_footage", "waiting")
 SETTLED = StreamPosition(2**62, 0)
-"""After every checkpoint, so an analyst that reads the queue again passes over these windows."""
+"""The queue position stored with windows that were analysed later. It lies after every checkpoint,
+so an analyst that reads the queue again does not analyse them twice."""
 _SEARCH_SHARE = 0.2
-"""The search runs in the process of live analysis."""
+"""Share of one core for the search for windows, which runs in the process of live analysis."""
 MAX_DISTANCE_US = 3_000_000
-"""Between known windows that begin further apart, others may be missing."""
+"""If two stored windows begin further apart than this, windows between them may be missing."""
 
 
 def late_results(
@@ -62,17 +63,18 @@ def late_results(
 
 @dataclass(frozen=True, slots=True)
 class SkippedWindowAnalysis:
-    """The step of the operation; `classes` are those to detect by default."""
+    """Runs the steps of `analyse_windows`; `classes` are those to detect by default."""
 
     database: TenantDatabase
     archive: Archive
     backfill: BackfillService
     classes: Sequence[str] = ()
     read_texts: Callable[[StoredAnalysis], Awaitable[int]] | None = None
-    """See `StoredEnrichments.read_texts`."""
+    """Runs OCR on the analysed windows, and returns its CPU time
+    (`StoredEnrichments.read_texts`)."""
 
     async def step(self, run: OperationRun) -> NextStep | Finished:
-        """Go on from the checkpoint, which is the time done so far, summed over the cameras."""
+        """Analyse the next windows. The checkpoint is the time covered so far, over all cameras."""
         cameras, from_us, to_us = (run.input[name] for name in ("cameras", "from_us", "to_us"))
         counts, clock = Counter[str](run.checkpoint), self.backfill.clock
         number, offset_us = divmod(counts["done_us"], to_us - from_us)
@@ -103,7 +105,7 @@ class SkippedWindowAnalysis:
     def _search(
         self, key: CameraKey, rows: Sequence[Row], at_us: int, end_us: int, counts: Counter[str]
     ) -> tuple[list[Window], int]:
-        """The windows of this step, and its end; blocking."""
+        """Find the windows to analyse in this step, and the time at which it ends; blocking."""
         known = [row["start_us"] for row in rows]
         due = {row["start_us"] for row in rows if row["is_due"] and row["start_us"] >= at_us}
         end_us = min(end_us, min(due, default=end_us) + SPAN_US)
@@ -172,7 +174,10 @@ class SkippedWindowAnalysis:
 
 
 def find_holes(starts_us: Sequence[int], from_us: int, to_us: int) -> list[Span]:
-    """The times between known windows, which are given from and to `MAX_DISTANCE_US` further."""
+    """The parts of [from, to) in which no window is known.
+
+    `starts_us` are the starts of the known windows, up to `MAX_DISTANCE_US` beyond both ends.
+    """
     bounds = [from_us - MAX_DISTANCE_US, *starts_us, to_us + MAX_DISTANCE_US]
     return [
         Span(start_us=max(before + 1, from_us), end_us=min(after, to_us))
@@ -182,7 +187,7 @@ def find_holes(starts_us: Sequence[int], from_us: int, to_us: int) -> list[Span]
 
 
 def find_window_starts(archive: Archive, key: CameraKey, hole: Span) -> Iterator[int]:
-    """The windows that the recorder has announced in a time; it reads their footage, blocking."""
+    """Find the starts of the windows in a time range, by reading its footage; blocking."""
     tracker = GopTracker()
     for session, piece in archive.pieces(key, hole.start_us, hole.end_us + WINDOW_US):
         if (ref := tracker.feed(session, piece, 0)) and hole.start_us <= ref.start_us < hole.end_us:
@@ -190,7 +195,7 @@ def find_window_starts(archive: Archive, key: CameraKey, hole: Span) -> Iterator
 
 
 def count_missing_footage(archive: Archive, key: CameraKey, hole: Span) -> Counter[str]:
-    """How many windows of a time would lie in footage that is `away`, or have `no_footage`."""
+    """Count the windows of a time range whose footage is unreachable (`away`) or absent."""
     spans, gaps = archive.coverage(key, hole.start_us, hole.end_us)
     away_us = sum(gap.end_us - gap.start_us for gap in gaps if gap.cause is GapCause.AWAY)
     rest_us = hole.end_us - hole.start_us - away_us - sum(s.end_us - s.start_us for s in spans)

@@ -12,7 +12,7 @@ _SAME_PICTURE_US, _SAME_OVERLAP = 250_000, 0.5
 
 
 def is_same_object(one: Contribution, other: Contribution) -> bool:
-    """Whether both have the same box in the same picture."""
+    """Whether two contributions have the same kind, and nearly the same box at one time."""
     return kind_of_label(one.label) == kind_of_label(other.label) and any(
         abs(a.at_us - b.at_us) < _SAME_PICTURE_US and iou(a.box, b.box) > _SAME_OVERLAP
         for a in one.boxes
@@ -21,7 +21,7 @@ def is_same_object(one: Contribution, other: Contribution) -> bool:
 
 
 def rename_events(findings: WindowFindings, ids: Mapping[str, str]) -> WindowFindings:
-    """Give objects and boxes the ids of other events, which do not open here."""
+    """Replace event ids by `ids`, so that objects continue those events and open none."""
     by_id = {ids.get(each.event_id, each.event_id): each for each in findings.objects}
     objects = tuple(
         replace(each, event_id=id_, opens=each.opens and id_ == each.event_id)

@@ -37,7 +37,8 @@ from kilocam.events.kinds.analysis_results import (
 _log = logging.getLogger(__name__)
 _LOADING, _STORING = "loading a back-fill range", "storing a back-fill result"
 _FAILURE_VALID_S = 3600.0
-"""Only the next range shows whether a problem is over, and ranges may be rare."""
+"""How long Health shows a problem of back-fill. Only the next range shows whether it is over, and
+ranges may be rare."""
 _MAX_FAILURES_IN_A_ROW = 3
 _MAX_ATTEMPTS = 3
 """Attempts at a range while `_MAX_FAILURES_IN_A_ROW` windows in a row fail. In the last
@@ -68,9 +69,9 @@ class BackfillOptions:
     """CPU share and delays of back-fill."""
 
     core_share: float = 0.5
-    """Share of one core."""
+    """Share of one core that back-fill may use."""
     poll_interval_s: float = 3.0
-    """Between two checks for new ranges."""
+    """Interval between two checks for new ranges."""
     retry_delay_s: float = 15.0
     """Wait while the model is missing, workers fail repeatedly, or footage is away."""
     write_timeout_s: float = 30.0
@@ -101,8 +102,8 @@ class BackfillService:
     _last_state: dict[tuple[CameraKey, frozenset[str], int], DetectionState] = field(
         init=False, default_factory=dict
     )
-    """That of the previous range, by its camera, labels and end. A range that begins there goes on
-    with it, so that objects stay the same events."""
+    """The detection state after the previous range, by its camera, labels and end. A range that
+    begins there continues with it, so that objects keep their events."""
     _retry: Retry = field(init=False)
     _turn: asyncio.Lock = field(init=False, default_factory=asyncio.Lock)
     _failed: tuple[CameraKey, int, int] | None = field(init=False, default=None)

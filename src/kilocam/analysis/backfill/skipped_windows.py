@@ -1,8 +1,8 @@
-"""Analyses windows that live analysis has left out, and joins their objects to stored events.
+"""Analyses windows that live analysis has skipped, and joins their objects to stored events.
 
-The tracker adopts the events around a window. An object that it has followed for longer may still
-be a later event. So the next picture with stored objects is analysed again, and equal boxes there
-make one event of two.
+The tracker takes over the stored events around each window. A new object may also be the beginning
+of a stored event that starts later. So the next picture with stored objects is analysed again, and
+objects with equal boxes there become one event.
 """
 
 from collections import Counter
@@ -42,7 +42,8 @@ class LateAnalysis:
     counts: Counter[str]
     _found: list[WindowFindings] = field(init=False, default_factory=list)
     _joined: dict[str, str] = field(init=False, default_factory=dict)
-    """The stored event of which a new one is the beginning."""
+    """Maps the id of each new event to the stored event that it turned out to be the beginning
+    of."""
 
     async def run(self, windows: Sequence[Window]) -> list[WindowFindings]:
         """Analyse windows in order of time; raises `ModelError` and `WorkerStartError`."""

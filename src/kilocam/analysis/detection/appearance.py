@@ -15,17 +15,18 @@ from kilocam.core.types.geometry import Box, intersection
 from kilocam.events.kinds.appearances import STRIPS
 
 EDGE_MARGIN = 0.01
-"""An object closer to the picture's edge is cut off."""
+"""An object whose box is nearer to the picture's edge than this share counts as cut off."""
 _ACROSS, _DOWN = 0.5, 0.84
 """The middle of a box as shares of its width and height; the edges show mostly background."""
 _CUT_FACTOR = 0.3
-"""A cut object must be over three times as high to give a better picture than a whole one."""
+"""Factor on the picture quality of an object that the edge cuts off. It must be over three times as
+large as a whole one to give the better picture."""
 _MAX_SAMPLES = 48
-"""Rows and columns of a box in which its sharpness is measured."""
+"""The most rows and columns of a box that are sampled to measure its sharpness."""
 
 
 def measure_appearance(pixels: Pixels, box: Box) -> bytes:
-    """Red, green and blue of each strip in the middle of a box; empty if the box is too small."""
+    """The mean RGB of each horizontal strip in the middle of a box; empty if it is too small."""
     x, y, w, h = box
     middle = (x + w * (1 - _ACROSS) / 2, y + h * (1 - _DOWN) / 2, w * _ACROSS, h * _DOWN)
     part = pixels[box_slices(middle, pixels.shape[1], pixels.shape[0])]
@@ -72,7 +73,10 @@ def measure_quality(pixels: Pixels, found: Detection, others: Sequence[Box]) -> 
 
 
 def _sharpness(part: Pixels) -> float:
-    """The steepness of edges for their contrast, from 0 to 1, in the more blurred direction.
+    """How sharp a crop is, from 0 to 1: its edges' steepness relative to its contrast.
+
+    The more blurred direction counts. An edge that is spread over more pixels has smaller steps,
+    whatever the object's size.
 
     An edge that is spread over more pixels has smaller steps, whatever the object's size.
     """

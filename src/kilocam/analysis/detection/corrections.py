@@ -26,21 +26,24 @@ from kilocam.events.kinds.corrections import EventCorrection, IgnoredArea
 from kilocam.recording.types.place_pattern import PlacePattern
 
 SAME_EDGES = 0.8
-"""From this agreement of their edges on, two pictures show the same thing; 1 is the most."""
+"""Two pictures of a place show the same thing if their edges agree this well (cosine, up to 1)."""
 SAME_LEVEL = 4.0
-"""So they do if nearly all of their cells differ by fewer grey levels, even without edges."""
+"""Two pictures of a place also show the same thing if nearly all cells differ by fewer grey levels
+than this. That covers places without edges."""
 MIN_SHARE_INSIDE = 0.55
-"""Of a box that shows a corrected object, or a part of it."""
+"""Only a box with at least this share inside a corrected object's box can show that object."""
 SAME_PLACE = 0.5
-"""A box that overlaps the object's less (intersection over union) may be somebody in front."""
+"""A box that overlaps the corrected object less (intersection over union) may be somebody in front
+of it. It is not compared by the parts that others leave visible."""
 MIN_VISIBLE_SHARE = 0.3
-"""Of an object behind others; less is not judged."""
+"""A corrected object behind others is recognised only if at least this share of it is visible."""
 MOVING_TRACK_US = 60_000_000
-"""How long a corrected object that moves is followed. Later its track may pass to somebody else."""
+"""For this long after a moving object was corrected, its track may continue the corrected event.
+Later, the track may have passed to somebody else."""
 _MIN_CELLS = 12
 _NOISE_LEVELS = 1.5
 _SHIFTS = sorted(((y, x) for y in (-1, 0, 1) for x in (-1, 0, 1)), key=any)
-"""In cells, because a camera shakes; no shift comes first."""
+"""The offsets in cells at which a pattern is tried, because cameras shake; (0, 0) comes first."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -49,11 +52,13 @@ class CameraCorrections:
 
     areas: tuple[IgnoredArea, ...] = ()
     events: tuple[EventCorrection, ...] = ()
-    """The newest first, because it decides if several fit."""
+    """Events that users have dismissed or relabelled, newest first: the newest that fits
+    decides."""
     filters: ObjectFilters = NO_FILTERS
-    """They remove no detection, but hold events back (`filtered_events.py`)."""
+    """Minimum scores and sizes. They remove no detection, but hold events back
+    (`filtered_events.py`)."""
     lines: tuple[Segment, ...] = ()
-    """Objects near these get more pictures."""
+    """The camera's counting lines; more pictures are analysed while an object is near one."""
 
     def __bool__(self) -> bool:
         return bool(self.areas or self.events or self.filters)
@@ -61,7 +66,7 @@ class CameraCorrections:
     def apply(
         self, found: Sequence[Detection], picture: Picture
     ) -> tuple[list[Detection], list[tuple[Detection, Verdict]]]:
-        """The detections that stay, with corrected labels, and the others with their reason."""
+        """Return the kept detections, with corrected labels, and the removed ones with why."""
         if not self or not found:
             return list(found), []
         places = [(e.label, _Place(e.pattern, picture)) for e in self.events if e.pattern]
@@ -116,7 +121,7 @@ NO_CORRECTIONS = CameraCorrections()
 
 
 def _is_ignored(found: Detection, area: IgnoredArea) -> bool:
-    """An object is where its feet or wheels are, as for zones."""
+    """Whether an area ignores a detection now. As for zones, its feet or wheels must be inside."""
     x, y, w, h = found.box
     foot = (min(max(x + w / 2, 0.0), 1.0), min(y + h, 1.0))
     return (
@@ -127,7 +132,10 @@ def _is_ignored(found: Detection, area: IgnoredArea) -> bool:
 
 
 class _Place:
-    """The place of a corrected object in one picture, which is reduced only if a box lies there."""
+    """Compares the stored pattern of a corrected object with one picture.
+
+    The picture is scaled down only if a detection lies at that place.
+    """
 
     def __init__(self, pattern: PlacePattern, picture: Picture) -> None:
         self._pattern = pattern
@@ -163,7 +171,7 @@ class _Place:
 
     @cached_property
     def _now(self) -> Cells:
-        """With one more cell on each side."""
+        """The cells of the place in this picture, with a border of one cell for `_SHIFTS`."""
         grid = self._pattern.grid
         padded = np.pad(self._picture.grey(grid.width, grid.height), 1, mode="edge")
         return padded[grid.top : grid.bottom + 2, grid.left : grid.right + 2].astype(np.float32)
@@ -180,7 +188,7 @@ class _Place:
 
 
 def _edges(picture: Cells, cells: NDArray[np.bool_]) -> Cells:
-    """The steps between neighbours. Large ones are limited, so a shadow's edge counts little."""
+    """Brightness differences between neighbouring cells, capped so that shadows count little."""
     steps = neighbour_steps(picture, cells)
     usual = float(np.abs(steps).mean()) if steps.size else 0.0
     limited: Cells = np.tanh(steps / (usual + _NOISE_LEVELS))

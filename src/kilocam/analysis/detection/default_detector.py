@@ -45,7 +45,7 @@ def configured_detector(setting: str, directory: Path) -> str:
 
 
 def fallback_notice(reason: object) -> str:
-    """The line that tells users of the fall-back."""
+    """The message for users that SSDLite runs in place of the default detector, and why."""
     return f"{DETECTOR_MODEL} detects objects in place of {YOLOX_MODEL}: {reason}"
 
 

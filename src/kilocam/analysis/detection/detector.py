@@ -22,8 +22,9 @@ from kilocam.core.types.geometry import Box, iou
 from kilocam.core.types.object_classes import DETECTOR_LABELS, KIND_OF
 
 MIN_SCORE = 0.2
-"""Detections below are noise. Those between here and `THRESHOLD` only continue known objects."""
+"""Detections with a lower score are dropped as noise."""
 THRESHOLD = 0.4
+"""From this score on, a detection may start a track. Weaker ones only continue known objects."""
 MAX_OVERLAP = 0.4
 """Boxes of one kind that overlap more (intersection over union) are one object. At 0.5 one person
 sometimes gets two boxes side by side (docs/design/analysis.md)."""
@@ -96,7 +97,7 @@ def reported_classes(manifest: ModelManifest) -> tuple[list[int], tuple[str, ...
 
 
 def mismatch_error(manifest: ModelManifest, cause: Exception) -> ModelError:
-    """The error of a network that fails on a black picture."""
+    """Build the error for a network that fails its test run on a black picture."""
     return ModelError(
         f"model {manifest.reference}: its network does not fit its manifest "
         f"({format_error(cause)}); correct the manifest or replace the network"
@@ -106,7 +107,10 @@ def mismatch_error(manifest: ModelManifest, cause: Exception) -> ModelError:
 def _faster_network(
     model: Model, columns: Sequence[int], accelerator: Accelerator
 ) -> OnnxSession | None:
-    """A network with the same numbers, whose scores begin with these columns, if there is one."""
+    """A faster rewrite of the network with equal results; None if it cannot be rewritten.
+
+    Its scores begin with the given class columns.
+    """
     # Processes that only need this module's constants save the import of `onnx`.
     from kilocam.analysis.detection.ssdlite.network_rewrite import rewrite_network
 
@@ -158,7 +162,10 @@ def _as_box(corners: Sequence[float]) -> Box | None:
 
 
 def _is_false_person(box: Box, score: float, aspect: float) -> bool:
-    """A crowd looks like one person who fills a wide picture; a real one has a higher score."""
+    """Whether a person's box is a known false alarm: oversized, or a crowd taken for one person.
+
+    A real person who fills a wide picture has a higher score.
+    """
     fills_picture = box[2] > 0.9 and box[2] * aspect > 1.2 * box[3]
     return is_oversized_person(box, aspect) or (fills_picture and score < 0.7)
 

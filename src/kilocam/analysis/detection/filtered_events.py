@@ -1,8 +1,8 @@
-"""Holds an event back until its object has the camera's least score and size in one picture.
+"""Holds an event back until its object reaches the camera's minimum score and size in one picture.
 
-Such an object is tracked like any other. So its track does not break, its motion is no unknown
-thing, and stored events show what other filters would have done (`left_out` in
-`events/corrections/queries.sql`).
+Until then the object is tracked like any other. So its track does not break, and its motion is not
+reported as an unknown thing. Stored events also show what other filters would have done (`left_out`
+in `events/corrections/queries.sql`).
 """
 
 from collections.abc import Iterable, Iterator
@@ -18,15 +18,20 @@ from kilocam.events.kinds.analysis_results import Contribution
 
 @dataclass
 class FilteringTracker(Tracker):
-    """An event opens in the window that admits it; an unknown thing must pass again as a class."""
+    """A tracker that reports only the objects that have passed the camera's filters.
+
+    An event opens in the window in which its object passes. An unknown thing must pass again once
+    it gets a class.
+    """
 
     filters: ObjectFilters = NO_FILTERS
     admitted: dict[str, tuple[str, int]] = field(default_factory=dict)
-    """By event: the label that has passed, or none yet, and the window in which it opened."""
+    """For each event id: the label that passed the filters (empty if none has yet), and the start
+    of the window in which the event opened."""
 
     @override
     def adopt(self, known: Iterable[Contribution], at_us: int) -> None:
-        """An event that another analysis has stored with a class has passed there."""
+        """Take over events of other analyses; one that was stored with a class counts as passed."""
         super().adopt(known := tuple(known), at_us)
         kept = {e.event_id for e in self.tracks} - {e.event_id for e in known if e.label != UNKNOWN}
         self.admitted = {id_: each for id_, each in self.admitted.items() if id_ in kept}
@@ -36,7 +41,7 @@ class FilteringTracker(Tracker):
         return tuple(self._select(super().findings()))
 
     def explain(self, pictures: Iterable[AnalysedPicture]) -> list[AnalysedPicture]:
-        """The pictures, in which the boxes of events that are held back have their own verdict."""
+        """Return the pictures with the verdict `FILTERED` on the boxes of held-back events."""
         passed = {each.event_id for each in self.findings()}
         held = {id_ for id_, (label, _) in self.admitted.items() if label in ("", UNKNOWN)} - passed
 

@@ -1,8 +1,9 @@
-"""Finds what travels through the picture without the detector finding it, such as umbrellas.
+"""Finds what travels through the picture without being detected, such as people under umbrellas.
 
-Counting lines use it to tell that their count is too low. A crowd has no single regions, and soon
-makes its way restless. So blocks of cells are searched in the picture of a moment ago. Water and
-rain are not found there. A branch that sways is, but also in the background.
+Counting lines use it to warn that their count is too low. Regions of motion do not help here: a
+crowd forms no separate ones, and its path soon counts as restless. So each moving block of cells is
+searched for in the picture of a moment ago (block matching). Water and rain match nowhere. A
+swaying branch matches, but matches the background too, and is left out.
 """
 
 from collections.abc import Iterable
@@ -22,18 +23,26 @@ from kilocam.analysis.detection.unexplained_motion import unexplained_cells
 from kilocam.core.types.geometry import Box
 from kilocam.events.kinds.analysed_pictures import Way
 
-WAY_US, MAX_MOMENT_US = 2_000_000, 900_000
-"""A way stands for a window. Between pictures that are further apart, things go out of reach."""
-BLOCK, REACH = 6, 9
-"""The side of a block, and how far it is searched, in cells."""
+WAY_US = 2_000_000
+"""A block's shift is extended to the path that it would cover in this time: one window."""
+MAX_MOMENT_US = 900_000
+"""Pictures further apart than this are not compared, because things move beyond `REACH`."""
+BLOCK = 6
+"""The side of a block, in cells."""
+REACH = 9
+"""How many cells in each direction a block is searched for."""
 MIN_MOVING_CELLS, MAX_BLOCKS = 10, 32
 MIN_SHIFT, MIN_CONTRAST = 2, 6.0
-MAX_DIFFERENCE, MAX_USUAL_DIFFERENCE = 0.5, 0.65
-"""Of a block from its earlier place: as a share of that from its own place, and the background."""
+MAX_DIFFERENCE = 0.5
+"""A block has moved if it differs from its best earlier match by less than this share of its
+difference from the earlier block at the same place."""
+MAX_USUAL_DIFFERENCE = 0.65
+"""That difference must also be below this share of the block's difference from its best match in
+the background."""
 
 
 def find_missed_ways(scene: Scene, objects: Iterable[Box], at_us: int) -> tuple[Way, ...]:
-    """How the blocks travel that no object explains; call it once for each window."""
+    """The paths of the moving blocks outside `objects`; call it once for each window."""
     usual = scene.background
     recent = usual.recent if usual and scene.motion.for_detector is not None else None
     if not (usual and recent and recent.grey and 0 < at_us - recent.grey_us <= MAX_MOMENT_US):
@@ -58,7 +67,10 @@ def find_missed_ways(scene: Scene, objects: Iterable[Box], at_us: int) -> tuple[
 
 
 def _find_shift(block: Grey, near: NDArray[np.int16]) -> tuple[int, int] | None:
-    """`near` has the blocks around it, of a moment ago and of the background."""
+    """How many cells (across, down) a block has moved; None if it has not clearly moved.
+
+    `near` holds the candidate blocks around it, from the earlier picture and from the background.
+    """
     if block.std() < MIN_CONTRAST:
         return None
     earlier, usual = np.abs(near - block).sum(axis=(3, 4))

@@ -1,4 +1,4 @@
-"""A second opinion of the small detector: on an enlarged crop around motion without a clear object.
+"""Runs the detector again on an enlarged crop around motion that has no clear object.
 
 A crop takes a third of the time of the whole picture. A dim one gets more contrast.
 """
@@ -20,20 +20,27 @@ CROP_PIXELS = 160
 """Width and height of a crop."""
 MAX_ZOOM = 3
 MAX_FILLED = 0.6
-"""Share of a crop's side that the motion fills at most; a detector needs its surroundings."""
+"""A crop is zoomed until the motion fills this share of its side; detectors need the
+surroundings."""
 MAX_CROPS = 2
-DIM_CONTRAST, MAX_GAIN = 100, 5.0
-"""A crop with a smaller range of levels is stretched, by up to this factor."""
+DIM_CONTRAST = 100
+"""A crop whose brightness spans fewer levels than this gets more contrast."""
+MAX_GAIN = 5.0
+"""The largest factor by which the contrast of a dim crop is raised."""
 SCORE_FACTOR = 0.85
-"""Without the wider surroundings, more posts look like people."""
+"""Scores from crops are multiplied by this: without wider surroundings, posts look like people."""
 MIN_SHARED = 0.5
-"""Of an object's box and the motion, whichever is smaller."""
+"""An object in a crop counts only if it shares this much with a region of motion, measured on the
+smaller of the two boxes."""
 
 
 def detect_in_crops(
     detector: ScalingDetector, picture: Picture, regions: Sequence[Box]
 ) -> Iterator[list[Detection]]:
-    """Search the first regions that a crop shows better; yields the objects of each run."""
+    """Run the detector on crops around up to `MAX_CROPS` regions; yields each run's objects.
+
+    A region is left out if a crop would neither enlarge it nor add contrast.
+    """
     width, height = detector.input_size(picture.width, picture.height)
     enlarged: dict[int, Pixels] = {}
     crops: list[Box] = []

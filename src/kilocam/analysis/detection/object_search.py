@@ -43,18 +43,20 @@ from kilocam.core.types.object_classes import ANIMAL, KIND_OF, UNKNOWN
 from kilocam.events.kinds.analysed_pictures import JudgedBox, Verdict, Way
 
 SAME_OBJECT = 0.3
-"""Overlap of a detection with a track or a trail that shows the same."""
+"""From this overlap (intersection over union) on, a box shows the object of a track or a trail."""
 PLAIN_CELLS = 25
-"""A smaller region must be in two pictures to be worth a closer look."""
+"""A region of motion with this number of cells is searched at once. A smaller one must first show
+in two pictures."""
 _CARRIED_KINDS = ("cycle", "bag")
-"""These lie in the motion of a person, so motion does not speak for them."""
+"""Kinds that people carry or ride. They lie in the person's motion, which is no evidence for
+them."""
 
 _Removed = list[tuple[Detection, Verdict]]
 
 
 @dataclass(slots=True, kw_only=True)
 class ObjectSearch:
-    """Takes the pictures of one camera in order of time."""
+    """Runs the detector on a camera's pictures, in order of time, and updates the tracker."""
 
     detector: Detector
     tracker: Tracker
@@ -63,9 +65,10 @@ class ObjectSearch:
     labels: frozenset[str] | None
     corrections: CameraCorrections
     unexplained: UnexplainedMotion | None = None
-    """Motion in which no object was found, of the last window's first picture ..."""
+    """The motion without a detected object in the first picture of the last window, if any."""
     missed: tuple[Way, ...] = ()
-    """... and how it travels."""
+    """The paths of whatever travels undetected through the last searched picture
+    (`missed_ways.py`)."""
 
     def search(self, picture: Picture, scene: Scene, *, is_first: bool) -> list[JudgedBox]:
         """Run the detector; returns all boxes, with what became of them."""
@@ -96,7 +99,7 @@ class ObjectSearch:
         return boxes + [JudgedBox(each.label, each.score, each.box, why) for each, why in removed]
 
     def unclear_regions(self, scene: Scene, at_us: int) -> list[Box]:
-        """The regions that no event explains, and that are more than a flicker."""
+        """The regions of motion that belong to no event, and are more than a flicker or light."""
         known = self.tracker.moving_boxes(at_us)
         lasting = [t.box for t in self.tracker.trails if t.at_us < at_us and t.is_steady]
         return [
@@ -112,7 +115,7 @@ class ObjectSearch:
         ]
 
     def pass_over(self, scene: Scene, at_us: int) -> None:
-        """Take a picture that the detector does not get."""
+        """Update tracks and trails with a picture on which the detector does not run."""
         self.tracker.update_unchanged(at_us, scene)
         self._follow_motion(scene, at_us, ())
 
@@ -152,7 +155,10 @@ class ObjectSearch:
         return found
 
     def _lift(self, found: Detection, scene: Scene) -> Detection:
-        """Let a weak detection in new motion start a track, which must then prove itself."""
+        """Raise a weak detection in new motion to `THRESHOLD`, so that it can start a track.
+
+        The track still needs evidence before it gets an event.
+        """
         if found.score >= THRESHOLD or KIND_OF[found.label] in _CARRIED_KINDS:
             return found
         if found.score >= MOVING_SCORE:
@@ -163,23 +169,27 @@ class ObjectSearch:
         return replace(found, score=THRESHOLD) if is_lifted else found
 
     def _select(self, found: list[Detection], picture: Picture) -> tuple[list[Detection], _Removed]:
-        """The detections for the tracker, and the others with their reason."""
+        """Apply corrections and the choice of classes; returns kept and removed detections."""
         found, removed = self.corrections.apply(found, picture)
         selected = [each for each in found if self.labels is None or each.label in self.labels]
         return selected, removed + [(e, Verdict.CLASS_OFF) for e in found if e not in selected]
 
     def _follow_motion(self, scene: Scene, at_us: int, unwanted: Sequence[Detection]) -> None:
-        """Objects that the user does not want are no unknown things either."""
+        """Continue the trails of motion regions with this picture.
+
+        Motion under `unwanted` detections counts as explained, or it would become an unknown thing.
+        """
         tracker = self.tracker
         if tracker.trails or scene.motion.regions:
             objects = tracker.named_boxes(at_us) + [e.box for e in unwanted if e.score >= THRESHOLD]
             tracker.trails = follow_regions(tracker.trails, objects, scene, at_us)
 
     def _doubt_people(self, found: Sequence[Detection], pixels: Pixels) -> list[Detection]:
-        """In infra-red, the detector takes an animal that turns away for a person.
+        """The detected people in an infra-red picture that are probably animals.
 
-        The camera's own lamp casts no shadows, so the motion of a person is not wider than high.
-        Or the strong look has named the animal.
+        The detector takes an animal that turns away for a person. The camera's own lamp casts no
+        shadows, so the motion of a real person is not wider than high. A box is also doubted if the
+        second detector has named an animal there.
         """
         lying = [trail.box for trail in self.tracker.trails if trail.is_lying]
         lying += (t.box for t in self.tracker.tracks if t.is_unnamed and t.kind == ANIMAL)

@@ -26,11 +26,14 @@ from kilocam.core import Detection
 from kilocam.core.types.accelerators import Accelerator
 
 _MEAN, _STD = np.array([[0.485, 0.456, 0.406], [0.229, 0.224, 0.225]], np.float32)
-"""Of ImageNet; DETR and RF-DETR need them."""
-_PADDING, _STEP = 114, 32
-"""The grey around a picture, and the largest stride of a network."""
+"""Mean and standard deviation of ImageNet's RGB values; DETR and RF-DETR normalise inputs by
+them."""
+_PADDING = 114
+"""The grey level that fills the network's input around a picture."""
+_STEP = 32
+"""Input sizes are rounded up to multiples of this, the largest stride of a network."""
 _MAX_BOXES = 1000
-"""About ten cells of YOLO find each object."""
+"""The most raw boxes read from one run. YOLO gives about ten for each object."""
 
 
 class OnnxDetector:
@@ -116,11 +119,11 @@ class OnnxDetector:
 
 
 def calibrate_detr(scores: Floats) -> Floats:
-    """DETR is overconfident: it is precise from 0.9 on, other detectors from `THRESHOLD`."""
+    """Map DETR's overconfident scores to the scale of other detectors: 0.9 becomes `THRESHOLD`."""
     return np.interp(scores, (0, 0.7, 0.9, 1), (0, MIN_SCORE, THRESHOLD, 1)).astype(np.float32)
 
 
 def to_corners(boxes: Floats) -> Floats:
-    """Rows that begin with a middle and a size, as two corners with the same order of axes."""
+    """Convert rows that begin with a box's centre and size to its two corners; axes keep order."""
     middles, sizes = boxes[:, :2], boxes[:, 2:4]
     return np.hstack((middles - sizes / 2, middles + sizes / 2))

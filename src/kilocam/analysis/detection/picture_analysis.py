@@ -32,14 +32,20 @@ from kilocam.analysis.pictures import Picture
 from kilocam.core.types.geometry import Box
 from kilocam.events.kinds.analysed_pictures import AnalysedPicture, JudgedBox
 
-UNCLEAR_EVERY_US, FOLLOW_EVERY_US = 150_000, 450_000
-"""Least time between two runs of the detector: for motion without an event, for objects that have
-one ..."""
-RESTLESS_EVERY_US, CHANGED_EVERY_US = 1_900_000, 3_900_000
-"""... where only leaves or water move, and for a change that stays."""
-SPARSE_US, SPARSE_FIRST_US = 900_000, 1_500_000
-"""If pictures with motion are so far apart, the camera or the machine gives no more. The second
-value is for the first picture of a window, because the end of the last one may be left out."""
+UNCLEAR_EVERY_US = 150_000
+"""Shortest interval between detector runs while there is motion that has no event yet."""
+FOLLOW_EVERY_US = 450_000
+"""Shortest interval between detector runs while all moving objects already have an event."""
+RESTLESS_EVERY_US = 1_900_000
+"""Shortest interval between detector runs while only leaves, water or the like move."""
+CHANGED_EVERY_US = 3_900_000
+"""Shortest interval between detector runs while the picture has a change that does not move."""
+SPARSE_US = 900_000
+"""Pictures with motion that are this far apart count as sparse: the camera's frame rate or the load
+allows no more."""
+SPARSE_FIRST_US = 1_500_000
+"""`SPARSE_US` for the first picture of a window; longer, as the last window's end may be
+skipped."""
 MAX_SHOWN_REGIONS = 4
 
 
@@ -50,7 +56,7 @@ class PictureOptions:
     detects_objects: bool = True
     """False if the camera's own detector replaces ours."""
     use_tiles: bool = True
-    """Run object detection on enlarged motion, too."""
+    """Also run the detector on enlarged parts of the picture that show motion."""
     labels: frozenset[str] | None = None
     """Labels to detect; None: all."""
     corrections: CameraCorrections = NO_CORRECTIONS
@@ -71,7 +77,7 @@ class PictureResult:
 
 
 class PictureAnalysis:
-    """Takes the pictures of one camera in order of time, at any interval."""
+    """Analyses the pictures of one camera, given in order of time at any interval."""
 
     def __init__(
         self,
@@ -99,11 +105,11 @@ class PictureAnalysis:
 
     @property
     def unexplained(self) -> UnexplainedMotion | None:
-        """Motion in which no object was found, of the last window's first picture."""
+        """The motion without a detected object in the first picture of the last window, if any."""
         return self._search.unexplained
 
     def take_analysed(self) -> tuple[AnalysedPicture, ...]:
-        """Remove and return the pictures since the last call."""
+        """Return the records of the pictures analysed since the last call, and forget them."""
         analysed, self._analysed = tuple(self._analysed), []
         return analysed
 
@@ -162,14 +168,17 @@ class PictureAnalysis:
         return PictureResult(grey=grey, changed=changed, has_detector_run=has_run)
 
     def _learns_change(self, motion: PictureMotion) -> bool:
-        """Not at once: a change that is new may be somebody whom the detector has missed."""
+        """Whether changed cells without an object are learnt into the background at normal speed.
+
+        Not in the first window of a change: it may be somebody whom the detector has missed.
+        """
         options = self._options
         return options.detects_objects and options.had_change and motion.for_detector is not None
 
     def _is_due(
         self, at_us: int, scene: Scene, recent: RecentMotion | None, *, is_first: bool
     ) -> bool:
-        """Whether the detector gets a picture: most often while it is unsure."""
+        """Whether the detector should run on this picture; it runs most often on unclear motion."""
         motion, tracker = scene.motion, self._tracker
         waited_us = abs(at_us - recent.detected_us) if recent else CHANGED_EVERY_US
         if is_first and (scene.is_sparse or not motion.has_change or motion.regions):
@@ -186,6 +195,6 @@ class PictureAnalysis:
 
 
 def _shown(motion: PictureMotion, changed: Box) -> tuple[Box, ...]:
-    """The motion of a picture as users see it."""
+    """The boxes of motion that users are shown: the largest regions, or else the whole change."""
     regions = tuple(each.box for each in motion.regions[:MAX_SHOWN_REGIONS])
     return regions or (changed,)

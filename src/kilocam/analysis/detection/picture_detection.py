@@ -1,7 +1,7 @@
-"""Finds the objects in one picture: the whole picture first, then a closer look at its motion.
+"""Finds the objects in one picture: in the whole picture first, then in its enlarged motion.
 
-A detector with a fixed input gets tiles for the closer look. One that scales gets the whole picture
-again at a larger size, and only if some motion has no object yet.
+For the enlarged search, a detector with a fixed input size gets tiles. One that takes any size gets
+the whole picture again at a larger size, and only if some motion has no object yet.
 """
 
 from collections.abc import Iterator, Sequence
@@ -32,11 +32,13 @@ from kilocam.core import Detection
 from kilocam.core.types.geometry import intersection, iou
 from kilocam.core.types.object_classes import KIND_OF, VEHICLE
 
-MOVING_SCORE, MOVING_SHARE = 0.3, 0.5
-"""A person from this score on counts as found if this share of the box has changed. False alarms
-with low scores are mostly things that stand still."""
+MOVING_SCORE = 0.3
+"""A person with at least this score counts as found if the box lies in motion (`MOVING_SHARE`).
+False alarms with low scores are mostly things that stand still."""
+MOVING_SHARE = 0.5
+"""A box lies in motion if at least this share of its cells has changed."""
 MAX_GUESS_SCORE = 0.55
-"""With this score, an object must travel before it gets an event."""
+"""The score of a guessed car is capped at this, so that it must travel before it gets an event."""
 DETAIL_ZOOM = 5 / 3
 """Enlargement of the input for distant objects."""
 DISTANT_HEIGHT = 0.15
@@ -100,7 +102,7 @@ def detect_closer(
 def add_closer(
     detector: Detector, found: Sequence[Detection], closer: Sequence[Detection]
 ) -> list[Detection]:
-    """The objects of the whole picture and of the closer look, without duplicates, best first."""
+    """Merge the objects of the whole picture and of `detect_closer`; no duplicates, best first."""
     if closer and has_fixed_size(detector):
         return merge_detections([*found, *closer])
     return add_new_objects(found, closer)
@@ -140,7 +142,11 @@ def add_appearances(found: Sequence[Detection], pixels: Pixels) -> list[Detectio
 
 
 def _check_guesses(found: list[Detection], changed: Mask) -> list[Detection]:
-    """Keep the guesses that lie in motion and that nobody holds. They replace weaker boxes."""
+    """Filter the guessed cars: keep those that lie in motion and touch no person.
+
+    Near a person, the object is probably the phone that the detector took it for. A guess that is
+    kept replaces weaker boxes at its place.
+    """
     kept = [each for each in found if not each.is_guess]
     people = [each.box for each in kept if each.label == "person" and each.score >= MOVING_SCORE]
     for guess in (each for each in found if each.is_guess):

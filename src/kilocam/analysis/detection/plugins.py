@@ -63,7 +63,7 @@ class ScalingDetector(Protocol):
 
 @runtime_checkable
 class GuessingDetector(Protocol):
-    """A detector that also knows what it mistakes objects for."""
+    """A detector that also reports objects that may be misnamed, such as cars seen from above."""
 
     def detect_with_guesses(self, pixels: Pixels, aspect: float, at_us: int) -> list[Detection]:
         """The result of `detect`, followed by detections with `is_guess`."""

@@ -8,7 +8,7 @@ StageCounts = dict[str, StageCount]
 
 
 class StageCounter:
-    """The counts of one analysis, and those of the window at which it is.
+    """Sums stage counts twice: for this analysis, and for the window that it is working on.
 
     Args:
         stopwatch_ns: gives the CPU time.
@@ -18,11 +18,11 @@ class StageCounter:
     def __init__(self, stopwatch_ns: Callable[[], int], earlier: Mapping[str, StageCount]) -> None:
         self.now_ns = stopwatch_ns
         self.spent: StageCounts = {}
-        """Of this analysis alone, over all its windows."""
+        """The counts of this analysis alone, over all its windows."""
         self._of_window = dict(earlier)
 
     def count(self, stage: str, started_ns: int, *, passed: bool) -> None:
-        """Count a picture that a stage has worked on until now."""
+        """Count one picture for a stage, with the CPU time since `started_ns`."""
         cost_us = (self.now_ns() - started_ns) // 1000
         self.add(stage, StageCount(seen=1, passed=int(passed), cost_us=cost_us))
 

@@ -1,10 +1,12 @@
 """Keeps the detection state of each camera in memory between analyses.
 
-Each camera has one background and the trackers of its last analyses. An analysis continues from the
-nearest earlier window, so that a window from the backlog joins the events of its neighbours.
-It also gets the events that this tracker cannot know: those of later windows, of windows that were
-analysed out of order, of the analyst before a restart, and of the strong look. Memory holds only
-the last ones, so a window that is caught up late needs the stored events around it (`lacks`).
+Each camera has one background, and the trackers of its last analyses. An analysis continues from
+the nearest earlier window, so that a window from the backlog joins the events of its neighbours.
+
+An analysis also gets the events that its tracker cannot know. They come from later windows, from
+windows analysed out of order, from the analyst before a restart, and from the second detector.
+Memory holds only the latest of them, so a very late window needs the stored events around it
+(`lacks`).
 """
 
 from collections.abc import Iterable, Sequence
@@ -25,16 +27,17 @@ from kilocam.core.types.object_classes import SEEN_LABELS, label_precision
 from kilocam.events.kinds.analysis_results import Contribution
 
 MAX_STATES = 16
-"""Half a minute of analyses; an older window does not join the events of its neighbours."""
+"""Trackers kept for each camera: half a minute of windows. An older window starts a new tracker."""
 _KEEP_OTHERS_US = 2 * LOST_STILL_US
 MAX_OTHERS = 256
-"""Contributions of a camera from outside its chain of analyses."""
+"""The most contributions kept for each camera that its newest tracker has not seen."""
 
 
 @dataclass(slots=True)
 class _CameraStates:
     newest_us: int
-    """Start of the newest window, from which the next five values are."""
+    """Start of the newest analysed window. The fields from `background` to `progress` belong to
+    it."""
     background: Background | None = None
     sub_stream_area: Box | None = None
     detected_us: int = 0
@@ -45,7 +48,8 @@ class _CameraStates:
     others: list[Contribution] = field(default_factory=list)
     """Contributions that the tracker of the newest window has not seen."""
     incomplete_until_us: int = 0
-    """An earlier window may show an object whose contributions are no longer here."""
+    """Windows up to this time may show objects whose contributions have been dropped from
+    memory."""
 
     def forget(self, objects: Iterable[Contribution]) -> None:
         for each in objects:
@@ -59,7 +63,11 @@ class _CameraStates:
     def objects_near(
         self, at_us: int, *, unless_tracked: bool, stored: Sequence[Contribution] = ()
     ) -> tuple[Contribution, ...]:
-        """Each event near a time, with its most precise label and its two nearest contributions."""
+        """One contribution for each event near a time, made of its two nearest and its best label.
+
+        `unless_tracked` leaves out the events that the tracker already knows as well. `stored` adds
+        contributions from the database.
+        """
         own = [each for _, found in self.recent.values() for each in found.objects]
         held = {(e.event_id, e.first_us) for e in (*self.others, *own)} if stored else set()
         loaded = [
@@ -96,7 +104,7 @@ class DetectionStateStore:
         self._cameras: dict[CameraKey, _CameraStates] = {}
 
     def lacks(self, key: CameraKey, window_us: int) -> tuple[int, int] | None:
-        """The range of windows whose stored contributions `load` needs for a late window."""
+        """The time range whose stored objects a late window needs; None if memory has them all."""
         states = self._cameras.get(key)
         if states is None or window_us > states.incomplete_until_us:
             return None
@@ -147,11 +155,11 @@ class DetectionStateStore:
         return stored.objects_near(at_us, unless_tracked=False) if stored else ()
 
     def add_objects(self, key: CameraKey, objects: Iterable[Contribution]) -> None:
-        """Add stored contributions that come from no analysis of this store."""
+        """Add contributions found elsewhere, as by the second detector, for trackers to adopt."""
         self._cameras.setdefault(key, _CameraStates(0)).add_others(objects)
 
     def resume(self, key: CameraKey, objects: Sequence[Contribution]) -> None:
-        """Add the last contributions of an earlier analyst; the storage has its earlier ones."""
+        """Add the last contributions from before a restart, so that their events continue."""
         self.add_objects(key, objects)
         self._cameras[key].forget(objects)
 

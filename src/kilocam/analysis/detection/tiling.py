@@ -25,10 +25,11 @@ TILE_ZOOM = 2
 MAX_TILES = 2
 """Largest number of tiles in a picture."""
 MIN_CONTAINED_SHARE = 0.7
-"""Share of a box that lies in another one of its kind if both show the same object. Parts of a
-person often look like a person."""
+"""Two boxes of one kind show the same object if more than this share of one lies in the other. A
+part of a person is often detected as a person."""
 EDGE_MARGIN = 0.01
-"""A box closer to a tile's edge is cut off; the whole picture may show that object."""
+"""A box nearer to a tile's edge than this share is cut off, and dropped. The run on the whole
+picture may find that object."""
 
 
 def cut_tiles(
@@ -55,7 +56,7 @@ def cut_tiles(
 
 
 def cut_around(pixels: Pixels, middle: Point, width: int, height: int) -> tuple[Pixels, Box]:
-    """Up to height x width pixels, as near around a point as they fit, and their place."""
+    """Cut up to height x width pixels around a point; returns them and their box in the picture."""
     rows, columns, _ = pixels.shape
     wide, high = min(columns, width), min(rows, height)
     left = min(max(round(middle[0] * columns - wide / 2), 0), columns - wide)

@@ -1,4 +1,4 @@
-"""Motion in which the detector found no object: the input of the strong look."""
+"""Motion in which the detector found no object. The second detector examines it later."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
@@ -13,7 +13,8 @@ from kilocam.core.types.geometry import Box
 
 MIN_UNEXPLAINED_CELLS = 8
 MIN_SHARE_BY_DAY = 2 / 3
-"""Of all motion. By day, a smaller rest is mostly shadows and places that somebody has left."""
+"""By day, unexplained cells are reported only if they are this share of all changed cells. A
+smaller rest is mostly shadows, and places that somebody has left."""
 NIGHT_LEVEL = 70
 """A picture with a lower mean brightness was taken at night."""
 _MARGIN = 0.25
@@ -27,7 +28,8 @@ class UnexplainedMotion:
 
     at_us: int
     bits: bytes
-    """One for each cell, because this travels with the result of an analysis."""
+    """One bit for each cell, set if it is unexplained; packed, because workers send it with
+    results."""
     is_night: bool
     """The picture is dark, or infra-red."""
     is_all: bool
@@ -35,7 +37,8 @@ class UnexplainedMotion:
     found: tuple[Detection, ...]
     """The certain objects of the picture, with label and box only."""
     is_travelling: bool = False
-    """Some of the motion goes somewhere, so counts at lines are too low (`missed_ways.py`)."""
+    """Some of the motion crosses the picture, so counting lines may miss objects
+    (`missed_ways.py`)."""
 
     @property
     def cells(self) -> Mask:

@@ -7,11 +7,12 @@ from kilocam.analysis.errors import FootageError
 from kilocam.analysis.pictures import TOLERANCE_US, Picture
 
 _NEWEST_SHARE = 0.6
-"""The newest stored picture is analysed after this share of the interval, so it does not wait."""
+"""The newest stored picture is analysed early if this share of the sampling interval has passed.
+Waiting for the full interval would delay the result until the next piece arrives."""
 
 
 def earliest_sample_us(analysed_us: int, every_us: int) -> int:
-    """No picture before this time follows the one that was analysed last."""
+    """The earliest time of the next picture to analyse, after the one at `analysed_us`."""
     return analysed_us + int(every_us * _NEWEST_SHARE) - TOLERANCE_US
 
 
@@ -23,7 +24,7 @@ class PictureCursor:
         self._stages = stages
         self._next: Picture | None = None
         self.passed_us = 0
-        """Time of the last picture before the position."""
+        """Time of the last picture that the cursor has moved past."""
 
     def first(self, start_us: int, end_us: int) -> Picture | None:
         """The first picture of a window; raises `FootageError` if it is a damaged key frame."""
@@ -35,7 +36,10 @@ class PictureCursor:
     def samples(
         self, analysed_us: int, end_us: int, interval_us: Callable[[], int]
     ) -> Iterator[Picture]:
-        """The pictures to analyse after one, at a changing interval; none is close to `end_us`."""
+        """Yield a picture every `interval_us()` after `analysed_us`.
+
+        It stops half an interval before `end_us`, where the next window's first picture follows.
+        """
         newest = None
         while analysed_us + (every_us := interval_us()) < end_us - every_us // 2:
             try:

@@ -16,25 +16,31 @@ from functools import lru_cache
 from statistics import NormalDist
 
 MIN_SAMPLES = 5
-"""With fewer quiet windows everything counts as busy."""
+"""Until a camera has learnt this number of quiet windows, all its windows count as busy."""
 ENOUGH_SAMPLES = 32
-"""From this number on, only windows between two quiet analyses are learnt."""
+"""Once a camera has learnt this number of values, it learns only from windows that lie between two
+analyses without motion."""
 MAX_SAMPLES = 256
-MIN_LEVEL, MAX_LEVEL = 0.85, 0.99
+MIN_LEVEL = 0.85
+"""The usual level: the share of quiet windows that lie below the threshold."""
+MAX_LEVEL = 0.99
+"""The level under full load: only one quiet window in a hundred counts as busy."""
 MARGIN = 0.01
-"""Added to the logarithm, so that a constant value is never busy."""
+"""Added to the logarithmic threshold, so that a camera with constant complexity is never busy."""
 _normal_quantile = lru_cache(maxsize=4)(NormalDist().inv_cdf)
-"""All cameras have the same level, and another one for onsets."""
+"""The quantile function of the normal distribution. A tiny cache is enough: all cameras share one
+level for windows, and one for onsets."""
 _SPREAD = _normal_quantile(MIN_LEVEL)
 _FAR_SPREADS, _FAR_MARGIN = 4, 0.2
 _MAX_FIRST = 64
 _SAVED_LEVELS = 32
 _MAX_BETWEEN = 8
-"""Windows learnt between two analyses; over a longer time motion may have gone unseen."""
+"""The most windows that are learnt as quiet between two analyses. Over a longer time, motion may
+have gone unseen."""
 
 
 def _packed(values: Iterable[float] = ()) -> MutableSequence[float]:
-    """Values in one piece of memory: a list would scatter a million floats for 2000 cameras."""
+    """Store values in a compact array; lists would hold a million floats for 2000 cameras."""
     return array("d", values)
 
 
@@ -43,23 +49,24 @@ class ActivityThreshold:
     """The activity threshold of one camera. Values are logarithms of complexity."""
 
     _recent: tuple[float, ...] = ()
-    """Values since the last analysis started ..."""
+    """Values of the windows since the last analysis started."""
     _between: tuple[float, ...] = ()
-    """... and between that one and the one before."""
+    """Values of the windows between the last two analyses; learnt if both find no motion."""
     _quiet: bool = False
     """The last analysis found no motion."""
     _learnt: MutableSequence[float] = field(default_factory=_packed)
-    """Learnt values in order of time ..."""
+    """The values learnt as quiet, oldest first."""
     _sorted: MutableSequence[float] = field(default_factory=_packed)
-    """... and sorted."""
+    """The values learnt as quiet, smallest first."""
     _first: list[float] = field(default_factory=list)
     """Values of the first windows, sorted; used until analyses have found quiet windows."""
     _ranks: tuple[float, float, float] | None = field(default=None, compare=False)
-    """A level up to `MIN_LEVEL` with its `_median_and_upper`, until another value is learnt."""
+    """Cache of (level, median, percentile at that level) of the learnt values; None after a
+    change."""
 
     @classmethod
     def from_levels(cls, levels: Sequence[float]) -> ActivityThreshold:
-        """Continue with the `levels` of an earlier threshold.
+        """Restore a threshold from the `levels` that an earlier process has saved.
 
         They are in order of size, not of time. That does no harm, because new values soon outnumber
         them.
@@ -68,7 +75,7 @@ class ActivityThreshold:
 
     @property
     def levels(self) -> tuple[float, ...]:
-        """A few dozen of the learnt values, evenly spaced by rank."""
+        """A summary for saving: a few dozen of the learnt values, evenly spaced by rank."""
         step = max(1, len(self._sorted) // _SAVED_LEVELS)
         return tuple(self._sorted[step // 2 :: step])
 
@@ -105,16 +112,19 @@ class ActivityThreshold:
         return math.log(complexity) > self._limit_at(level)
 
     def is_far_from_usual(self, complexity: float) -> bool:
-        """Whether chance hardly explains a complexity. A frozen picture has one far below."""
+        """Whether a complexity is far above or below that of quiet windows.
+
+        Noise hardly explains such a value. A frozen picture gives one far below.
+        """
         if not self.is_trained or not _is_known(complexity):
             return False
         median, upper = _median_and_upper(self._sorted, MIN_LEVEL)
         return abs(math.log(complexity) - median) > _FAR_SPREADS * (upper - median) + _FAR_MARGIN
 
     def exceeds_first_windows(self, complexity: float, level: float = MIN_LEVEL) -> bool:
-        """The same, but an untrained threshold compares with the first windows of the camera.
+        """Like `exceeds`, but an untrained threshold compares with the camera's first windows.
 
-        So only part of a new camera's windows go to the backlog.
+        Otherwise all windows of a new camera would count as busy, and go to the backlog.
         """
         if self.is_trained or not self.can_compare or not _is_known(complexity):
             return self.exceeds(complexity, level)
@@ -126,7 +136,7 @@ class ActivityThreshold:
         self._between, self._recent = self._recent, ()
 
     def analysis_finished(self, *, quiet: bool) -> None:
-        """Record its result. The windows between two quiet analyses are learnt as quiet.
+        """Record whether an analysis found motion; windows between two without any are learnt.
 
         Busy places rarely have two quiet analyses in a row. Until enough values are known, one
         quiet analysis is enough to learn the window right before it.
@@ -157,7 +167,7 @@ def _median_and_upper(values: Sequence[float], level: float) -> tuple[float, flo
 
 
 def _percentile(median: float, upper: float, level: float) -> float:
-    """The percentile; above `MIN_LEVEL` it is extrapolated as if values were normally distributed.
+    """The threshold for a level; above `MIN_LEVEL` it is extrapolated from a normal distribution.
 
     With rare analyses, short motion between two of them may be learnt as quiet. The highest learnt
     values would then hide the next motion.

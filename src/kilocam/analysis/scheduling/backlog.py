@@ -1,6 +1,7 @@
-"""The backlog: windows that wait behind a newer one of their camera, or are skipped as quiet.
+"""The backlog: windows that were overtaken by a newer one of their camera before their analysis.
 
-The windows are held in the cameras' states. The camera whose last turn is longest ago is next.
+They wait here for spare time, or are skipped as quiet. The windows are held in the cameras' states.
+Cameras take turns, and the one whose last turn is longest ago is next.
 """
 
 import heapq
@@ -19,18 +20,22 @@ from kilocam.core.bus import StreamPosition
 from kilocam.events.kinds.analysis_results import SkipReason
 
 BACKLOG_GROUP_US = 10_000_000
-"""Length of the backlog groups. Each is analysed from its start, so that tracks continue."""
+"""The backlog of a camera is analysed in groups of this length, the newest group first. Each group
+is analysed from its start, so that tracks continue."""
 MAX_WINDOW_GAP_US = 500_000
-"""Largest gap between two windows that follow each other."""
+"""Two windows count as consecutive if the gap between them is at most this long."""
 MIN_BACKLOG = 4
-"""Windows of each camera that may always wait, whatever the backlog's share."""
+"""Each camera may keep this number of windows in the backlog, however short time is."""
 MAX_BACKLOG = 200_000
 FIRST_COST_US = 50_000
 COST_WEIGHT = 0.05
 
 
 class Backlog:
-    """The older windows of all cameras of a scheduler; `cameras` is its own mapping."""
+    """Decides which older windows wait, which are skipped, and which is analysed next.
+
+    `cameras` is the scheduler's own mapping, not a copy.
+    """
 
     def __init__(
         self,
@@ -46,9 +51,10 @@ class Backlog:
         self._queue: list[tuple[int, CameraKey]] = []
         self._unchecked = UncheckedWindows(options.quiet_interval_us)
         self._paused_partitions: dict[int, StreamPosition] = {}
-        """Partitions whose backlog is still being read, with its last position."""
+        """Partitions whose windows from an outage are still being read, with the position of the
+        last."""
         self.costs_us = dict.fromkeys(WindowQueue, float(FIRST_COST_US))
-        """Mean worker time of an analysis. Under overload, a live one is only a key frame."""
+        """Moving average of the worker time of one analysis, for each queue."""
 
     def record_cost(self, queue: WindowQueue, cost_us: int) -> None:
         """Record the worker time of any analysis."""
@@ -61,7 +67,11 @@ class Backlog:
             self._counters.record_skipped(camera, camera.backlog.pop(0), SkipReason.OVERLOAD)
 
     def add_late(self, camera: CameraQueueState, pending: PendingWindow) -> None:
-        """Insert a late window into the backlog; the next window shows whether it was quiet."""
+        """Insert a window that arrived after newer ones of its camera.
+
+        Its own activity comes with the window after it. So the late window before it is judged now,
+        and is skipped if both are quiet.
+        """
         assert camera.last_offered is not None
         pending.end_us = min(pending.end_us, camera.last_offered.start_us)
         at = bisect_left(camera.backlog, pending.start_us, key=lambda each: each.start_us)
@@ -90,7 +100,10 @@ class Backlog:
                 camera.backlog.append(pending)
 
     def skip_noise(self, camera: CameraQueueState, seen: PendingWindow) -> None:
-        """Skip the window before `seen` as noise if only its packets stood out."""
+        """Skip the window before `seen` if the analysis of `seen` shows its activity as noise.
+
+        If that analysis found motion, the windows since are no longer suspected of being noise.
+        """
         if camera.active:
             for pending in reversed(camera.backlog):  # offered while the analysis was running
                 if pending.start_us < seen.start_us:
@@ -109,9 +122,9 @@ class Backlog:
     def settle_unchecked(
         self, camera: CameraQueueState, job: ScheduledWindow, reason: SkipReason | None
     ) -> None:
-        """Skip the unchecked windows near a finished analysis; without a reason they stay.
+        """Skip the unchecked windows near a finished analysis for `reason`; None keeps them.
 
-        After a failure they share its reason: otherwise each of them would fail in its turn.
+        After a failed analysis they are skipped with its reason, or each would fail in its turn.
         """
         if reason is not None:
             # Earlier groups get their own checks; otherwise these would lie 10 s apart.
@@ -139,7 +152,7 @@ class Backlog:
             self._counters.record_skipped(camera, pending, SkipReason.QUIET)
 
     def enqueue(self, camera: CameraQueueState) -> None:
-        """Let a camera wait for its turn, if it has a backlog and does not wait already."""
+        """Put a camera in line for a backlog turn, if it has waiting windows and is not in line."""
         read = camera.partition not in self._paused_partitions
         if camera.backlog and read and not camera.in_backlog_queue:
             camera.in_backlog_queue = True
@@ -150,7 +163,10 @@ class Backlog:
         self._paused_partitions[partition] = end
 
     def holds_newest(self, camera: CameraQueueState) -> bool:
-        """Whether a camera's newest window is of a paused backlog, which may have newer ones."""
+        """Whether a camera's newest known window is from an outage that is still being read.
+
+        Newer windows may follow at once, so it is not worth a live analysis.
+        """
         end = self._paused_partitions.get(camera.partition)
         return end is not None and camera.newest is not None and camera.newest.position <= end
 
@@ -176,7 +192,7 @@ class Backlog:
             camera.in_backlog_queue = False
 
     def next_camera(self, now_us: int) -> CameraQueueState | None:
-        """The camera whose turn it is, or None."""
+        """The free camera that has waited longest for a backlog turn, or None."""
         while self._queue:
             camera = self._cameras.get(self._queue[0][1])
             read = camera is not None and camera.partition not in self._paused_partitions
@@ -190,7 +206,7 @@ class Backlog:
         return None
 
     def next_unchecked_camera(self, now_us: int) -> CameraQueueState | None:
-        """The same for unchecked windows."""
+        """The free camera that is next to have an unchecked window analysed, or None."""
         while (camera := self._unchecked.next_camera(self._paused_partitions)) is not None:
             self.drop_old(camera, camera.unchecked, now_us)
             if camera.unchecked:
@@ -203,9 +219,10 @@ class Backlog:
             self._counters.record_skipped(camera, waiting.pop(0), SkipReason.TOO_OLD)
 
     def pop(self, camera: CameraQueueState, now_us: int) -> PendingWindow:
-        """Remove the next window of the camera whose turn it is.
+        """Remove and return the next window to analyse of the camera whose turn it is.
 
-        Its newest footage is completed first, but under overload only the windows with activity.
+        The newest group of windows comes first. Under overload, unchecked windows wait behind all
+        windows with activity.
         """
         lists = [camera.unchecked]
         if self._queue:  # `next_camera` has emptied it, or this camera is first
@@ -224,7 +241,11 @@ class Backlog:
 
     @property
     def _limit_per_camera(self) -> int:
-        """Largest backlog of a camera: its part of what the backlog's share can process."""
+        """The most windows in one camera's backlog.
+
+        It is an equal part of those that the backlog's share of time can analyse before they are
+        too old.
+        """
         share = self._options.backlog_share * self._options.workers
         # A whole window costs at least as much as a live analysis, even if none was measured yet.
         cost_us = max(self.costs_us[WindowQueue.BACKLOG], self.costs_us[WindowQueue.LIVE], 1.0)

@@ -16,8 +16,8 @@ from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.core import CameraKey
 
 CLOCK_STEP_US = 10_000_000
-"""A larger step means that the clock was set back: a window starts later than now, or the time is
-earlier than before."""
+"""The wall clock counts as set back if the time falls by more than this, or if a known window
+starts more than this in the future."""
 
 
 class CameraQueues:
@@ -40,7 +40,7 @@ class CameraQueues:
 
     @property
     def effort(self) -> Effort:
-        """The present step."""
+        """The step of effort in force: that of the ladder, or `MINIMAL` under overload."""
         return Effort.MINIMAL if self.load_control.key_frames_only else self.ladder.step
 
     def baselines(self) -> dict[CameraKey, ActivityBaseline]:
@@ -65,7 +65,7 @@ class CameraQueues:
         return camera
 
     def switch_stream(self, camera: CameraQueueState) -> None:
-        """Continue with the baseline of the camera's other stream."""
+        """Switch a camera between main and sub stream, and load that stream's baseline."""
         self._baselines[camera.baseline_key] = camera.baseline()
         camera.of_sub_stream = not camera.of_sub_stream
         known = self._baselines.get(camera.baseline_key, ActivityBaseline())
@@ -98,7 +98,7 @@ class CameraQueues:
             self.latest_us = now_us
 
     def enqueue(self, camera: CameraQueueState) -> None:
-        """Update the camera's entries in both queues; each has at most one valid entry."""
+        """Put a camera into each queue for which it has work, unless it is being analysed."""
         if camera.in_flight is not None:
             return
         self.backlog.enqueue(camera)

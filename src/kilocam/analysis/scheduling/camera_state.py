@@ -15,42 +15,48 @@ from kilocam.core import CameraKey
 from kilocam.recording.types.sub_streams import sub_stream_key
 
 MAX_SETTLED = 64
-"""Settled windows that a camera remembers, to recognise repeated offers."""
+"""Number of analysed or skipped windows that a camera remembers, to ignore them if offered
+again."""
 MORE_OFTEN_US = 2_000_000
-"""The interval is so much shorter after a failure."""
-STEP_US, MAX_STEPS = 6_000_000, 2
+"""After its packets have missed an object, a quiet camera's check interval is shorter by this."""
+STEP_US = 6_000_000
+"""Each step of reliability makes a quiet camera's check interval longer by this."""
+MAX_STEPS = 2
+"""The most steps by which the check interval grows."""
 ANNOUNCED_PER_STEP = 6
-"""Objects in a row that make the interval one step longer. One quiet window in seven stands out, so
-a single object may be announced by chance."""
+"""Objects in a row that a camera's packets must announce to earn one step. One quiet window in
+seven counts as busy, so a single object may be announced by chance."""
 
 
 class LiveQueueState(Enum):
     """State of a camera in the live queue."""
 
     NOT = auto()
+    """The camera is not in the live queue."""
     HELD = auto()
-    """Quiet, and analysed recently."""
+    """The camera is quiet and was analysed recently; it waits until it is due again."""
     DUE = auto()
-    """Quiet, and due again; busy cameras go first."""
+    """The camera is quiet, and its regular check is due; busy cameras go first."""
     URGENT = auto()
-    """Busy."""
+    """The camera's packets or its last analysis show activity."""
 
 
 @dataclass(slots=True)
 class PacketReliability:
-    """Sets how often a quiet camera is analysed, by how well its packets have announced objects.
+    """Sets how often a quiet camera is checked, by how well its packets have announced objects.
 
-    Each moving object that comes into a quiet scene is an audit. If the packets stood out by then,
-    they alone would have been enough. If the regular analysis found it, they have failed. A camera
-    in which nothing has happened yet has proved nothing, and keeps the usual interval.
+    An object is announced if the packet sizes showed activity when it came into a quiet scene. A
+    camera whose objects are announced needs fewer checks. If only the regular check found an
+    object, the camera is checked more often. A camera without any object so far keeps the usual
+    interval.
     """
 
     _announced: int = 0
-    """Objects in a row that were announced; after a failure it begins below 0."""
+    """Number of objects announced in a row; a missed object sets it to a negative value."""
 
     @property
     def extra_wait_us(self) -> int:
-        """What is added to the usual interval."""
+        """The time to add to the usual check interval; negative after a missed object."""
         if self._announced < 0:
             return -MORE_OFTEN_US
         return min(self._announced // ANNOUNCED_PER_STEP, MAX_STEPS) * STEP_US
@@ -70,61 +76,64 @@ class CameraQueueState:
     last_catch_up_us: int = 0
     threshold: ActivityThreshold = field(default_factory=ActivityThreshold)
     onset_threshold: ActivityThreshold = field(default_factory=ActivityThreshold)
-    """The same for the first frame after the key frame. At a constant bit rate the key frame uses
-    up the bits, so the next frame is quantised too coarsely for noise. Its size then shows
-    motion."""
+    """The activity threshold for onsets: the first frame after each key frame. At a constant bit
+    rate the key frame uses up the bits, so the next frame is quantised too coarsely for noise. Its
+    size then shows motion."""
     reliability: PacketReliability = field(default_factory=PacketReliability)
     of_sub_stream: bool = False
-    """The stream that the thresholds are for; frames of the other one have other sizes."""
+    """True if the thresholds are those of the sub stream. Each stream has other frame sizes."""
     active: bool = False
     """The last analysis found a change or motion."""
     shows_objects: bool = False
     """The last analysis found a moving object."""
     object_us: int = 0
-    """Start of the last live window with one."""
+    """Start of the last live window in which a moving object was found."""
     unchanged_us: int = 0
     """Time of the last analysis that found the quiet camera unchanged."""
     check_cost_us: float = 0.0
-    """CPU time of an analysis that finds no change; 0 before the first."""
+    """CPU time of this camera's analysis when nothing has changed; 0 before the first such one."""
     pixel_count: int = 0
-    """Of its analysed pictures; 0 if they are small or not known."""
+    """Pixels in each analysed picture; 0 if the pictures are small or their size is not known."""
     newest: PendingWindow | None = None
-    """The window in the live queue."""
+    """The newest window, while it waits in the live queue."""
     last_offered: PendingWindow | None = None
     previous_busy: bool = False
     """The window before `last_offered` was busy."""
     open_window: PendingWindow | None = None
-    """The last live window, if its rest is worth an analysis."""
+    """The last live window, if the pictures after those analysed so far are worth analysing."""
     quiet_window: PendingWindow | None = None
-    """The same if that depends on its packets, which the next window tells."""
+    """The last live window, if it began quietly. The rest of it is analysed only if the next window
+    reports unusual packets for it."""
     follow_up_us: int = 0
-    """When that window is continued; 0: with the next one."""
+    """When the analysis of `open_window` continues; 0: together with the next window."""
     backlog: list[PendingWindow] = field(default_factory=list)
     """Older pending windows, in order of time."""
     unchecked: list[PendingWindow] = field(default_factory=list)
-    """The same for those that wait only because no analysis was near them."""
+    """Windows with quiet packets that wait because no analysis was near them, in order of time."""
     checked_us: int = 0
     """Start of the last window whose live analysis is stored."""
     in_flight: ScheduledWindow | None = None
     unsettled: set[int] = field(default_factory=set)
-    """Starts of the pending windows ..."""
+    """Start times of the pending windows."""
     settled: deque[int] = field(default_factory=lambda: deque(maxlen=MAX_SETTLED))
-    """... and of the last settled ones, the last one first."""
+    """Start times of the windows that were analysed or skipped last, the most recent first."""
     latest_us: int = 0
-    """No known window starts later, so most new windows need no search."""
+    """The latest start of any offered window. A window that starts later is new, without a
+    search."""
     queue_state: LiveQueueState = LiveQueueState.NOT
     overdue_since_us: int = 0
     """Time from which the live queue counts the wait."""
     prefers_fresh: bool = False
-    """Its regular check waits for a window that has just arrived ..."""
+    """The regular check of this camera should use a window that has just arrived, not an older
+    one."""
     awaits_fresh: bool = False
-    """... and does so now."""
+    """The camera's check is due, but is held back until its next window arrives."""
     due_since_us: int = 0
     """When the quiet camera became due."""
     token: int = 0
     """Token of its current entry in the live queue; entries with other tokens are stale."""
     in_backlog_queue: bool = False
-    """It has an entry in the backlog queue."""
+    """The camera is in line for a turn of the backlog."""
     counts: WindowCounts = field(default_factory=WindowCounts)
 
     def knows(self, start_us: int) -> bool:
@@ -140,7 +149,7 @@ class CameraQueueState:
 
     @property
     def quiet_since_us(self) -> int:
-        """Time from which the wait counts while the camera is quiet."""
+        """When a quiet camera's wait begins: at its last analysis, plus any extra wait."""
         return self.last_look_us + self.reliability.extra_wait_us
 
     @property
@@ -155,7 +164,7 @@ class CameraQueueState:
         self.reliability = PacketReliability()
 
     def baseline(self) -> ActivityBaseline:
-        """Usual activity, for the next analysis process."""
+        """The camera's learnt activity levels, to be saved for the next analysis process."""
         return ActivityBaseline(
             active=self.active, levels=self.threshold.levels, onsets=self.onset_threshold.levels
         )

@@ -1,4 +1,7 @@
-"""Tracks up to which position a partition is settled; a restart continues from there."""
+"""Tracks the position up to which all windows of a partition are analysed or skipped (settled).
+
+A restart continues from that position, the checkpoint.
+"""
 
 from collections import OrderedDict
 from dataclasses import dataclass
@@ -7,11 +10,11 @@ from kilocam.core.bus import StreamPosition
 
 
 class _ReadRange:
-    """Positions of one reader, read in order and settled in any order."""
+    """Tracks the messages of one reader, which are read in order but settled in any order."""
 
     def __init__(self, position: StreamPosition | None) -> None:
         self.position = position
-        """All windows up to here are settled."""
+        """All windows up to this position in the queue are analysed or skipped."""
         self._last_read = position
         self._open: OrderedDict[StreamPosition, int] = OrderedDict()
 
@@ -41,13 +44,13 @@ class _ReadRange:
 
 @dataclass(slots=True)
 class _OutageBacklog:
-    """Positions that were unread after an outage."""
+    """The part of a partition that was unread after an outage, and has a reader of its own."""
 
     positions: _ReadRange
     upto: StreamPosition
-    """Another reader reads later positions."""
+    """Position of its last message; the live reader takes all later ones."""
     read: bool = False
-    """All of it has been read."""
+    """True once all its messages have been read; they may not be settled yet."""
 
 
 class CheckpointTracker:
@@ -82,7 +85,7 @@ class CheckpointTracker:
         self._drop_finished_backlog()
 
     def unsaved_position(self) -> StreamPosition | None:
-        """Position up to which all is settled, if it changed since `mark_saved`; else None."""
+        """The checkpoint, if it has moved since `mark_saved`; else None."""
         position = (self._backlog.positions if self._backlog is not None else self._live).position
         return position if position != self._saved else None
 

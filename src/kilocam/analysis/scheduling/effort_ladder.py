@@ -1,4 +1,4 @@
-"""Chooses the step of effort by the free time of the workers. Pure: callers pass the time in.
+"""Chooses the step of effort from the workers' load. It reads no clock: callers pass the time in.
 
 The load is the share of the workers' wall time that live analysis takes, so it also rises when
 other programs take the cores. The ladder steps down within seconds, and climbs slowly. It ends at
@@ -10,24 +10,34 @@ import math
 from kilocam.cameras.types.analysis_effort import Effort
 
 MAX_CAMERAS_PER_WORKER = {Effort.FULL: 16, Effort.HIGH: 50, Effort.MEDIUM: 150}
-"""More cameras do not fit, however small their pictures are. So a large fleet never tries."""
-FULL_LOAD, HIGH_LOAD, LOW_LOAD = 0.9, 0.75, 0.5
-"""The ladder steps down above the first for a moment or the second for long. It climbs below the
-third."""
-CLIMB_AFTER_US, MAX_CLIMB_AFTER_US = 15_000_000, 900_000_000
-"""The wait before a climb grows fourfold each time the higher step did not hold ..."""
+"""The most cameras for each worker at which a step is tried at all. More would overload the
+workers, however small their pictures are."""
+FULL_LOAD = 0.9
+"""The ladder steps down as soon as the momentary load is above this."""
+HIGH_LOAD = 0.75
+"""The ladder steps down if both the momentary and the lasting load are above this."""
+LOW_LOAD = 0.5
+"""The ladder climbs after the load has stayed below this for a while."""
+CLIMB_AFTER_US = 15_000_000
+"""How long the load must stay low before the ladder climbs a step."""
+MAX_CLIMB_AFTER_US = 900_000_000
+"""The wait before a climb grows fourfold after each climb that had to be undone, up to this."""
 _MUCH_LESS = 0.6
-"""... unless the load has fallen to this share of that before the failed climb."""
+"""The longer wait is dropped if the load falls below this share of that before the failed climb."""
 _HOLD_US = 120_000_000
-"""A step has held if it lasted so long."""
-_MOMENT_US, _LONG_US = 1_500_000, 10_000_000
+"""A climb has succeeded if the higher step lasts this long."""
+_MOMENT_US = 1_500_000
+"""Time constant of the average that gives the momentary load."""
+_LONG_US = 10_000_000
+"""Time constant of the average that gives the lasting load."""
 _SETTLE_US = 3_000_000
-"""After a change, the load of the earlier step takes so long to pass."""
+"""After a change of step, no further one is made for this long: the load still shows the old
+step."""
 _STEPS = tuple(Effort)
 
 
 class EffortLadder:
-    """The step of all cameras of an analysis process; it begins at the highest one that is allowed.
+    """The step of effort for all cameras of an analysis process; it begins as high as allowed.
 
     Args:
         highest: the setting `analysis.effort`.
@@ -42,11 +52,11 @@ class EffortLadder:
         self._changed_us = self._not_low_us = 0
         self._climb_after_us = CLIMB_AFTER_US
         self._load_before_climb: float | None = None
-        """Set from a climb until the step has held, or the next climb."""
+        """The lasting load just before the last climb; None once that climb has succeeded."""
         self._has_climbed = False
 
     def record_cameras(self, count: int) -> None:
-        """Step down at once if the cameras cannot fit."""
+        """Record the number of cameras, and step down at once if they are too many for the step."""
         self._allowed = self._highest
         while count > MAX_CAMERAS_PER_WORKER.get(self._allowed, math.inf) * self._workers:
             self._allowed = _STEPS[self._allowed.rank - 1]
@@ -54,7 +64,10 @@ class EffortLadder:
             self.step = self._allowed
 
     def record_load(self, load: float, now_us: int, *, may_climb: bool = True) -> None:
-        """Take the load since the last call, about once a second; the time is monotonic."""
+        """Record the load since the last call, and change the step if needed.
+
+        Call it about once a second, with a monotonic time.
+        """
         if self._measured_us is None:
             self._measured_us = self._changed_us = self._not_low_us = now_us
         elapsed_us, self._measured_us = now_us - self._measured_us, now_us

@@ -1,4 +1,4 @@
-"""The cameras whose newest analysed window is continued while its footage arrives.
+"""Schedules follow-ups: further analyses of a live window while more of its footage arrives.
 
 A recorder stores a piece of each camera every 0.5 s, and announces a window when it has stored its
 first piece. So a follow-up that is due a multiple of that time later finds a piece that is new.
@@ -10,17 +10,19 @@ from itertools import count
 from kilocam.analysis.scheduling.camera_state import CameraQueueState
 
 FOLLOW_UP_US = 500_000
+"""Interval between the follow-ups of a window: that at which the recorder stores pieces."""
 _MARGIN_US = 20_000
-"""For the jitter of reading and writing."""
+"""Added to the time of each follow-up, because the recorder's reads and writes jitter."""
 _MAX_FOLLOW_UPS = 5
-"""Of one window; its footage is complete by then."""
+"""The most follow-ups of one window; all its footage has arrived by then."""
 _QUIET_FOLLOW_UP = 2
-"""A quiet camera gets this one alone, in the middle of its window."""
+"""The number of the only follow-up that a quiet camera gets: the one in the middle of its
+window."""
 QUIET_FOLLOW_UP_US = _QUIET_FOLLOW_UP * FOLLOW_UP_US
 
 
 class FollowUps:
-    """Cameras by the time of their next follow-up."""
+    """A queue of cameras, ordered by the time of their next follow-up."""
 
     def __init__(self) -> None:
         self._due: list[tuple[int, int, CameraQueueState]] = []
@@ -29,7 +31,10 @@ class FollowUps:
     def plan(
         self, camera: CameraQueueState, offered_us: int, taken_us: int, *, is_quiet: bool
     ) -> None:
-        """Plan the follow-up of an analysis that began at `taken_us`, if its window lasts."""
+        """Plan the next follow-up after an analysis that began at `taken_us`.
+
+        `offered_us` is when the window arrived. Nothing is planned once the window is over.
+        """
         number = max(0, taken_us - offered_us) // FOLLOW_UP_US + 1
         if is_quiet:
             number = max(number, _QUIET_FOLLOW_UP)
@@ -37,7 +42,7 @@ class FollowUps:
             camera.follow_up_us = offered_us + number * FOLLOW_UP_US + _MARGIN_US
 
     def add(self, camera: CameraQueueState) -> None:
-        """Let a free camera wait for its planned follow-up."""
+        """Queue a camera that is not being analysed, if it has a planned follow-up."""
         if camera.follow_up_us:
             heapq.heappush(self._due, (camera.follow_up_us, next(self._order), camera))
 

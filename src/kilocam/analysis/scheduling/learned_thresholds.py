@@ -17,7 +17,7 @@ from kilocam.recording.types.sub_streams import camera_of
 
 _log = logging.getLogger(__name__)
 MAX_CAMERAS = 20_000
-"""Limit for the file; cameras without recent windows are left out first."""
+"""The most cameras in the file; cameras without recent windows are left out first."""
 _FORMAT_ERRORS = (OSError, ValueError, TypeError, AttributeError, OverflowError, RecursionError)
 
 
@@ -64,7 +64,10 @@ def _rounded(levels: tuple[float, ...]) -> list[float]:
 
 
 def load_machine_thresholds(files: Iterable[Path]) -> dict[CameraKey, ActivityBaseline]:
-    """The baselines of all analysts of this machine, because cameras change between them."""
+    """Load the baselines of all analysts of this machine, because cameras move between them.
+
+    If several files have a camera, the newest file wins.
+    """
     saved: list[tuple[int, Path]] = []
     for file in files:
         with suppress(OSError):

@@ -1,12 +1,13 @@
 """The live queue: selects the camera whose newest window is analysed next.
 
-The camera with the longest wait times weight is first. A quiet camera becomes due at a minimum
-rate. Then busy cameras still go first for some seconds, but a quiet camera is analysed within 10 s.
-A camera in which activity begins counts as if it had waited as long. All times of a quiet camera
-shift with the reliability of its packets (`PacketReliability`).
+The camera with the longest wait times weight is first. A quiet camera becomes due for a check at a
+regular interval. Busy cameras still go first for some seconds, but it is analysed within 10 s. A
+camera in which activity begins (an onset) is treated as if it had already waited that long. All
+times of a quiet camera shift with the reliability of its packets (`PacketReliability`).
 
-The packets of a large picture often miss a distant person, so that the regular check finds them.
-Such a camera is checked when a window arrives: an older one would give its event up to 2 s later.
+The packets of a large picture often miss a distant person, whom only the regular check finds. Such
+a camera is checked just when a window arrives: an older window would give its event up to 2 s
+later.
 """
 
 import heapq
@@ -18,20 +19,24 @@ from kilocam.analysis.scheduling.load_control import LOW_QUIET_DELAY_US
 from kilocam.core import CameraKey
 
 QUIET_PATIENCE_US = 8_500_000
-"""Up to this wait, a quiet camera that is due gets only the time that busy ones leave."""
+"""Until this long after its last analysis, a quiet camera is checked only if no busy one waits."""
 QUIET_PENALTY_US = 4_000_000
-"""After that it counts as if it had been analysed so much later ..."""
+"""After `QUIET_PATIENCE_US` a quiet camera competes with busy ones, but its wait counts as shorter
+by this."""
 MAX_QUIET_WAIT_US = 9_000_000
-"""... until it has waited this long. Then it goes first, so that each camera is analysed once in
-10 s if there is time. While such waits are usual, onsets and busy cameras as late go before it."""
+"""A quiet camera that has waited this long goes first, so that each camera is analysed once in
+10 s. If quiet cameras usually wait that long, onsets and equally late busy cameras still go before
+it."""
 FRESH_US = 400_000
-"""A window is fresh for so long after its arrival."""
-_NEXT_WINDOW_US, _MAX_FRESH_WAIT_US = 3_000_000, 20_000_000
-"""A stale window is taken if no other follows in the first time, or after a wait of the second."""
+"""A window counts as fresh for this long after its arrival."""
+_NEXT_WINDOW_US = 3_000_000
+"""A camera that waits for a fresh window makes do with its old one this long after that arrived."""
+_MAX_FRESH_WAIT_US = 20_000_000
+"""A quiet camera that has had no analysis for this long stops waiting for a fresh window."""
 _ROUND_WEIGHT = 0.05
 
 type _Entry = tuple[int, int, CameraQueueState]
-"""Time, token and camera. An entry is valid if its token is the camera's."""
+"""An item of a heap: time, token and camera. It is stale unless its token is still the camera's."""
 
 
 class LiveQueue:
@@ -47,18 +52,20 @@ class LiveQueue:
         self._weight = weight
         self._tokens = count(1)
         self._waiting: dict[float, list[_Entry]] = {}
-        """By weight, the longest wait first."""
+        """A heap of competing cameras for each weight, with the longest wait first."""
         self._held: list[_Entry] = []
-        """Quiet cameras by the time they become due."""
+        """Heap of the quiet cameras that are not due yet, by the time at which they become due."""
         self._patient: list[_Entry] = []
-        """Quiet cameras that are due, by their last analysis ..."""
+        """Heap of the quiet cameras that are due but let busy ones go first, by their last
+        analysis."""
         self._overdue_quiet: list[_Entry] = []
-        """... and those that have lost patience, which are also in `_waiting`."""
+        """Heap of the quiet cameras that have waited beyond `QUIET_PATIENCE_US`. They are in
+        `_waiting`, too."""
         self._mean_wait_us = 0.0
         """Average time between the analyses of a quiet camera."""
 
     def add(self, camera: CameraQueueState) -> None:
-        """Add a camera, or move it forward."""
+        """Queue a camera's newest window, or move the camera forward if it has become urgent."""
         newest = camera.newest
         if newest is None:
             return
@@ -165,11 +172,14 @@ class LiveQueue:
 
     @property
     def _is_crowded(self) -> bool:
-        """Whether quiet cameras usually lose patience."""
+        """Whether quiet cameras wait longer than `QUIET_PATIENCE_US` on average: time is short."""
         return self._mean_wait_us >= QUIET_PATIENCE_US
 
     def _onset_bonus_us(self, camera: CameraQueueState) -> int:
-        """The wait that an onset adds: as much as counts for a quiet camera at its turn."""
+        """The head start of a camera in which activity begins.
+
+        It equals the wait that a quiet camera has when its turn comes.
+        """
         if camera.shows_objects and self._is_crowded:
             return 0  # its activity rises and falls all the time, and it has an event already
         return max(MAX_QUIET_WAIT_US, int(self._mean_wait_us) - QUIET_PENALTY_US)

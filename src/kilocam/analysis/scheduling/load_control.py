@@ -1,7 +1,8 @@
 """Sets the level of the activity thresholds: higher under load, else by the target miss rate.
 
-Load has two signs. Quiet cameras wait beyond their time first; if that is not enough, busy windows
-pass without analysis. Saving begins with the first sign, so that it costs no busy window.
+A higher level makes fewer windows count as busy. Load shows in two ways. First, quiet cameras wait
+beyond their time for a check. With more load, busy windows are overtaken before they are analysed.
+The level rises at the first sign, so that no busy window has to be missed.
 """
 
 from dataclasses import dataclass, field
@@ -10,15 +11,16 @@ from kilocam.analysis.scheduling.activity_threshold import MAX_LEVEL
 from kilocam.analysis.scheduling.miss_rate import MissRateControl
 
 MAX_MISSED_SHARE = 0.2
-"""Share of busy windows that pass without analysis. At this share only the strongest activity
-counts as busy; at half of it only key frames are analysed."""
+"""If this share of the busy windows gets no live analysis, the level is at its highest. From half
+of this share on, only key frames are analysed."""
 LOW_MISSED_SHARE = 0.02
-"""Above this share of missed windows, quiet ones say nothing about the thresholds."""
+"""If a larger share of the busy windows gets no live analysis, the workers count as loaded. The
+miss rate is not measured then, because misses would not be the fault of the thresholds."""
 MAX_QUIET_DELAY_US = 1_000_000
-"""Wait of quiet cameras that are due. At this delay only the strongest activity counts as busy; at
-twice as much only key frames are analysed."""
+"""If the checks of quiet cameras are this late, the level is at its highest. From twice this delay
+on, only key frames are analysed."""
 LOW_QUIET_DELAY_US = 100_000
-"""Shorter waits happen by chance, and are no sign of load."""
+"""Checks of quiet cameras that are less late than this are no sign of load."""
 _WEIGHT = 0.004
 _DELAY_SMOOTHING_US = 1_000_000
 
@@ -35,7 +37,7 @@ class LoadControl:
 
     @property
     def level(self) -> float:
-        """Share of quiet windows that lie below the thresholds."""
+        """The level for all thresholds: the share of quiet windows that do not count as busy."""
         min_level = self.miss_rate_control.level
         by_delay = (self._delay_us - LOW_QUIET_DELAY_US) / (MAX_QUIET_DELAY_US - LOW_QUIET_DELAY_US)
         load = max(self._missed / MAX_MISSED_SHARE, by_delay)
@@ -58,9 +60,10 @@ class LoadControl:
         self._has_missed |= missed
 
     def record_period(self, *, had_idle_time: bool) -> None:
-        """End a period of about a second.
+        """Call this about once a second; with idle time and no miss, the missed share is halved.
 
-        Few cameras have few busy windows, so those missed at a start would count for minutes.
+        A small installation has few busy windows, so misses at its start would otherwise count for
+        minutes.
         """
         if had_idle_time and not self._has_missed:
             self._missed /= 2
@@ -72,7 +75,7 @@ class LoadControl:
             self.miss_rate_control.record_skipped()
 
     def record_analysed(self, *, audit: bool, found: bool, moved: bool) -> None:
-        """Record the result of an analysis; `moved` applies to audits only."""
+        """Record an analysis for the miss rate: it `found` a moving object, or an audit `moved`."""
         if not self.has_time:
             return
         if audit:

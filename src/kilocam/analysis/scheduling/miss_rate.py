@@ -13,19 +13,19 @@ from kilocam.analysis.scheduling.activity_threshold import MIN_LEVEL
 from kilocam.core import CameraKey, wilson_interval
 
 MAX_MISS_RATE = 0.05
-"""Share of the windows with motion."""
+"""The target: at most this share of the windows with motion may be skipped as quiet."""
 MIN_CONTROLLED_LEVEL = 0.5
 LEVEL_STEP = 0.05
 MIN_AUDITS = 30
-"""Audits before the level is checked. The check repeats, and the bounds of a small sample would
-soon be wrong by chance."""
+"""The level is changed only after this number of audits. The bounds are tested after every audit,
+and those of a smaller sample would soon be wrong by chance."""
 MAX_AUDITS = 2_000
 """Audits after which the counts restart, because old ones do not describe the cameras any more."""
 
 
 @dataclass(slots=True)
 class MissRateControl:
-    """Counts since the last change of the level."""
+    """Moves the level towards the target miss rate, from counts since its last change."""
 
     level: float = MIN_LEVEL
     """Percentile of the quiet windows that the thresholds use when there is enough time."""
@@ -35,11 +35,11 @@ class MissRateControl:
     _found: int = 0
 
     def record_skipped(self) -> None:
-        """Count a window that was skipped as quiet, also if the audit takes it."""
+        """Count a window that was judged quiet, even if it is then analysed as an audit."""
         self._skipped += 1
 
     def record_found(self) -> None:
-        """Count a window with motion that was not an audit."""
+        """Count a window in which a normal analysis, not an audit, found motion."""
         self._found += 1
 
     def record_audit(self, *, moved: bool) -> None:

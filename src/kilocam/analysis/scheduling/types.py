@@ -10,7 +10,8 @@ from kilocam.events.kinds.analysis_results import SkipReason
 
 WINDOW_US = 2_000_000
 LIVE_AGE_US = 10_000_000
-"""A window that was older than this when its successor was offered was never due live."""
+"""A window older than this is late: it is not counted as missed live, and its analysis says nothing
+about the camera's present state."""
 
 
 class WindowQueue(Enum):
@@ -19,7 +20,8 @@ class WindowQueue(Enum):
     LIVE = auto()
     BACKLOG = auto()
     FOLLOW_UP = auto()
-    """The window counts as analysed already, and is continued with its newest footage."""
+    """A live window that already counts as analysed, continued with the footage that has arrived
+    since."""
 
 
 @dataclass(slots=True, eq=False)
@@ -30,40 +32,48 @@ class PendingWindow:
     gop_us: int
     position: StreamPosition
     busy: bool
-    """Its packets, or those before it, show activity. Always true for a new camera."""
+    """The packet sizes of this window or the one before show activity. Always true for a camera
+    without a baseline."""
     stands_out: bool
-    """The same, but a new camera is compared with its own first windows."""
+    """Like `busy`, but a camera without a baseline is compared with its own first windows."""
     end_us: int
     complexity: tuple[float, ...] = ()
-    """Of the previous window and, once known, of this one."""
+    """`GopRef.complexity` of the previous window and, once the next window brings it, of this
+    one."""
     awaits_baseline: bool = False
-    """It waits only because the camera has no baseline yet."""
+    """The window is in the backlog only because its camera has no activity baseline yet."""
     late: bool = False
-    """It was offered after newer windows, and its own activity is not known yet."""
+    """The window arrived after newer ones, and its own activity is not known yet."""
     may_be_noise: bool = False
-    """Only its later packets showed activity."""
+    """The window's packets showed only mild activity, after a quiet start. It is skipped if the
+    next window's picture shows no change."""
     has_onset: bool = False
-    """Its first frames stand out, and no moving object is known that would explain it."""
+    """The frame after its key frame is unusually large, and no known moving object explains
+    that."""
     unchecked: bool = False
-    """No analysis of its camera was near it, so its packets alone do not make it quiet."""
+    """The camera had no analysis near this window, so quiet packets are not enough to skip it."""
     audit: bool = False
-    """It was skipped as quiet, and is analysed to measure the miss rate."""
+    """The window was judged quiet, and is analysed anyway to measure the miss rate."""
     of_sub_stream: bool = False
     is_triggered: bool = False
-    """The camera's own detector has asked for it."""
+    """The camera's built-in detector has reported something at the time of this window."""
     left_to_camera: bool = False
-    """The camera's own detector answers for it. If it is analysed, no objects are detected."""
+    """The camera's built-in detector replaces ours for this window. An analysis detects no
+    objects."""
     stored_us: int = 0
     """When its footage arrived, which for late footage is long after `start_us`."""
     offered_us: int = 0
     usual_length_us: int = WINDOW_US
-    """That of the window before it."""
+    """Length of the previous window, as an estimate of this one's."""
     is_due: bool = False
-    """The step of effort includes every window, also a quiet one."""
+    """The window is analysed even if it is quiet, because the step of effort includes every
+    window."""
     is_watched: bool = False
-    """At the step `FULL`: it is checked between key frames, because a visit is likely ..."""
+    """A visit is likely, so pictures between key frames are analysed even if the key frame shows no
+    change. Only used at the step `FULL`."""
     doubts_previous: bool = False
-    """... as after a window whose packets stand out. All of that one is analysed."""
+    """The previous window's packets were unusual, so the rest of that window is analysed, too. Only
+    used at the step `FULL`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -80,7 +90,7 @@ class ScheduledWindow:
     effort: Effort = Effort.LOW
     taken_us: int = 0
     may_skip_key_frame: bool = False
-    """The camera was quiet, and its packets are about as usual."""
+    """The camera was quiet and its packets look usual, so a residual may replace the key frame."""
 
     @property
     def window(self) -> Window:
@@ -95,9 +105,9 @@ class ActivityBaseline:
     active: bool = False
     """The last analysis found motion."""
     levels: tuple[float, ...] = ()
-    """Activity of quiet windows (`ActivityThreshold.levels`) ..."""
+    """Sample of the activity of quiet windows (`ActivityThreshold.levels`)."""
     onsets: tuple[float, ...] = ()
-    """... and of their first frames."""
+    """Sample of the activity of the frame after the key frame, in quiet windows."""
 
 
 @dataclass(slots=True)

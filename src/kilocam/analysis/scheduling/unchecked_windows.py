@@ -1,4 +1,4 @@
-"""Windows with quiet packets that no analysis was near: they wait until they can be checked.
+"""Unchecked windows have quiet packets, but their camera had no analysis around their time.
 
 Packets alone miss slow and steady motion. Normally the regular analysis of quiet cameras finds it.
 That analysis stops while the database is away, while no worker starts, or while the analyst is off.
@@ -15,11 +15,12 @@ from kilocam.analysis.scheduling.camera_state import CameraQueueState
 from kilocam.analysis.scheduling.types import PendingWindow
 
 UNCHECKED_AFTER_US = 10_000_000
-"""A window that starts so long after the last analysed one is not quiet by its packets alone."""
+"""A window is unchecked if it starts this long or more after its camera's last analysed one."""
 MAX_UNCHECKED = 100_000
-"""Of all cameras. More would take the memory in which windows with activity wait."""
+"""The most unchecked windows of all cameras together. More would use up the memory for windows with
+activity."""
 MIN_UNCHECKED = 8
-"""Of each camera, whatever the number of cameras."""
+"""Each camera may keep this number of unchecked windows, however many cameras there are."""
 _START = attrgetter("start_us")
 
 
@@ -27,7 +28,7 @@ class UncheckedWindows:
     """Holds the unchecked windows in their cameras, and lets these cameras take turns.
 
     Args:
-        reach_us: an analysis answers for the windows that start less than this before or after it.
+        reach_us: the result of an analysis also settles the windows that start within this time.
     """
 
     def __init__(self, reach_us: int) -> None:
@@ -48,7 +49,7 @@ class UncheckedWindows:
     def remove_near(
         self, camera: CameraQueueState, start_us: int, *, only_later: bool
     ) -> list[PendingWindow]:
-        """Remove and return the windows that an analysis answers for."""
+        """Remove and return the unchecked windows within reach of an analysis at `start_us`."""
         after_us = start_us if only_later else start_us - self._reach_us
         first = bisect_right(camera.unchecked, after_us, key=_START)
         end = bisect_left(camera.unchecked, start_us + self._reach_us, key=_START)
@@ -57,16 +58,16 @@ class UncheckedWindows:
         return near
 
     def give_turn(self, camera: CameraQueueState) -> None:
-        """Let a camera wait for its turn, unless it does already."""
+        """Put a camera in line if it has unchecked windows; one that is in line keeps its place."""
         if camera.unchecked:
             self._turns[camera] = None
 
     def end_turn(self, camera: CameraQueueState) -> None:
-        """Remove a camera from the turns."""
+        """Take a camera out of the line."""
         self._turns.pop(camera, None)
 
     def next_camera(self, paused: Collection[int]) -> CameraQueueState | None:
-        """The camera whose turn it is. Busy ones and those of `paused` partitions lose theirs."""
+        """The first camera in line. Those being analysed or in a `paused` partition drop out."""
         while self._turns:
             camera = next(iter(self._turns))
             if camera.unchecked and camera.in_flight is None and camera.partition not in paused:

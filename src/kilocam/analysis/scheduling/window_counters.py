@@ -57,7 +57,7 @@ class WindowCounters:
         return skipped
 
     def remove_camera(self, camera: CameraQueueState) -> None:
-        """Subtract a camera whose lease has ended."""
+        """Subtract the counts of a camera from the totals, after its lease has ended."""
         for name, count in named_counts(camera.counts).items():
             self.totals[name] -= count
 

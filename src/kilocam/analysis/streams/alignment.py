@@ -30,7 +30,7 @@ class StreamAlignment:
     """Add this to a time of the sub stream to get the same moment in the main stream."""
 
     def fit(self, sub_aspect: float) -> StreamFit:
-        """The kind of relation."""
+        """Classify how the sub stream shows the main stream's scene (`StreamFit`)."""
         x, y, width, height = self.area
         margins = x, y, 1 - x - width, 1 - y - height
         if max(margins) > _EDGE_TOLERANCE:
@@ -64,7 +64,7 @@ class AlignedPicture:
 
     @property
     def width(self) -> int:
-        """For the aspect ratio of the main stream (quirk 34)."""
+        """The width that gives the picture the aspect ratio of the main stream (quirk 34)."""
         aspect = self.alignment.main_aspect
         return round(self.height * aspect) if aspect else self.picture.width
 

@@ -27,11 +27,11 @@ FootageLookup = Callable[[CameraKey, int, int], StoredPieces]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StreamFormat:
-    """What a stream consists of."""
+    """The codec and picture size of a stream, and whether it has audio."""
 
     codec: str
     width: int
-    """In square pixels."""
+    """Width of the pictures in square pixels."""
     height: int
     has_audio: bool
 
@@ -43,14 +43,14 @@ class StreamFormat:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StreamComparison:
-    """What the footage of one moment tells; None is unknown."""
+    """The result of comparing the two streams at one moment; None means unknown."""
 
     main: StreamFormat | None = None
     sub: StreamFormat | None = None
     area: Box | None = None
     """See `StreamAlignment`. Unknown if the pictures are dark or show different scenes."""
     offset_us: int | None = None
-    """Unknown if nothing moves."""
+    """Time offset between the streams (`StreamAlignment`); it can only be measured from motion."""
 
 
 def compare_streams(

@@ -10,7 +10,7 @@ from kilocam.analysis.streams.comparison import StreamComparison
 
 MEASURE_EVERY_US = 900_000_000
 FIRST_RETRY_US = 2_000_000
-"""After a comparison without a result; it doubles each time."""
+"""Wait before the streams are compared again after no result; it doubles each time."""
 MIN_OFFSET_US = 100_000
 """A smaller offset is about one picture of a sub stream. Correcting it costs more than it helps."""
 
@@ -22,13 +22,13 @@ class StreamMeasurement:
     alignment: StreamAlignment = field(default_factory=StreamAlignment)
     main_has_audio: bool = False
     session: int = 0
-    """Of the sub stream. Changed settings of a camera begin a new one."""
+    """The session of the sub stream that was measured. Changed camera settings begin a new one."""
     measured_us: int = 0
     has_area: bool = False
     has_offset: bool = False
-    """Whether these were found in this session."""
+    """Whether the time offset between the streams was measured in this session."""
     attempts: int = 0
-    """Comparisons in a row that left one of them unknown."""
+    """Number of comparisons in a row that left the area or the time offset unknown."""
 
     def is_due(self, session: int, now_us: int, *, moves: bool) -> bool:
         """Whether to compare now; only pictures in which something `moves` show the offset."""

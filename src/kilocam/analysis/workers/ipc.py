@@ -20,7 +20,7 @@ from kilocam.analysis.errors import FootageAwayError, FootageError
 
 LENGTH = struct.Struct(">I")
 MAX_MESSAGE = 256 * 1024 * 1024
-"""Bytes: a minute of footage at 30 Mbit/s. A window takes at most 2 s."""
+"""The largest message in bytes: a minute of footage at 30 Mbit/s. A window has at most 2 s."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,7 +52,7 @@ class FootageUnreadable:
 
 
 Answer = TaskDone[Any] | FootageUnreadable
-"""`Any`: the pool and the worker are started for the same kind of task."""
+"""A worker's answer to one task. The outcome is `Any`, because it depends on the kind of worker."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -79,9 +79,9 @@ class WorkerTask(Protocol):
 
 
 class _ValuePickler(pickle.Pickler):
-    """Pickles frozen dataclasses with slots, named tuples and enums faster than Python.
+    """Pickles frozen dataclasses with slots, named tuples and enums faster than the default.
 
-    That would import each of their classes again in each message, and set one field at a time.
+    The default would import each class again for each message, and set one field at a time.
     """
 
     @override
@@ -95,7 +95,10 @@ class _ValuePickler(pickle.Pickler):
 
 @cache
 def _name_and_getter(kind: type) -> tuple[str, Callable[[Any], object]] | None:
-    """`Any`: an instance of the class."""
+    """A class's import name, and a function that extracts the values of an instance (`Any`).
+
+    Returns None for a class that is pickled in the default way.
+    """
     name = f"{kind.__module__}:{kind.__qualname__}"
     if issubclass(kind, Enum):
         return name, attrgetter("_value_")
@@ -114,7 +117,7 @@ def _rebuild(name: str, values: object) -> object:
 
 @cache
 def _builder(name: str) -> Callable[[Any], object]:
-    """`Any`: what the getter of the class has returned."""
+    """The function that rebuilds an instance of the named class from its values (`Any`)."""
     kind: type = pkgutil.resolve_name(name)
     if issubclass(kind, Enum):
         return kind

@@ -19,16 +19,19 @@ from kilocam.core.cache import Cache
 
 _FEW_WORKERS = 4
 PATIENCE_S = 0.12
-"""After this wait for its worker, a camera moves to a free one, and is decoded from a key frame."""
+"""How long a task waits for the worker that has its camera's decoder open. Then any free worker
+takes it, and decodes again from the key frame."""
 _MAX_PASSED_S = 1.0
-"""So long after that, no later task goes first because its own worker is idle."""
+"""A task that has waited this much longer than `PATIENCE_S` is next. Newer tasks no longer overtake
+it just because their own worker is idle."""
 _MAX_OWN_BATCH = 3
-"""The answers of a batch come together, and such a task may take long."""
+"""The most tasks with open decoders in one batch. Such tasks can be slow, and the answers of a
+batch arrive only together."""
 _MAX_CAMERAS = 20_000
 
 
 def batches_per_worker(workers: int) -> int:
-    """How many batches each worker has at a time. With two, an urgent task waits longer."""
+    """How many batches a worker holds at once. Two keep it busy, but delay urgent tasks."""
     return 1 if workers <= _FEW_WORKERS else 2
 
 
@@ -39,19 +42,19 @@ class _Waiting[Task]:
     task: Task
     answer: asyncio.Future[Answer | None]
     pid: int | None
-    """The worker that it waits for, if any."""
+    """Process id of the worker that has the camera's decoder open; None if any worker will do."""
     until_s: float
-    """The end of its patience."""
+    """The event loop's time from which any worker may take the task."""
 
 
 class TaskBatcher[Task: WorkerTask, Outcome]:
-    """`TaskWorkers` over a pool; `run` it until it is cancelled.
+    """Runs tasks in a worker pool, in batches (`TaskWorkers`); `run` it until it is cancelled.
 
     The caller limits the length of batches by the number of tasks that it passes in at a time.
 
     Args:
         pool: the workers.
-        camera_of: gives the camera of a task that is cheaper in the worker of its last one.
+        camera_of: gives a task's camera if the worker of that camera's last task should get it.
     """
 
     def __init__(
@@ -109,9 +112,10 @@ class TaskBatcher[Task: WorkerTask, Outcome]:
                 await self._send(batch, pid)
 
     def _take_own(self) -> tuple[int | None, list[_Waiting[Task]]]:
-        """Tasks whose worker is idle; else one that has waited for too long, for any worker.
+        """Take tasks that wait for a particular worker; returns its process id and the tasks.
 
-        None of them passes an older task, of either list, that is `_MAX_PASSED_S` overdue.
+        These are tasks whose worker is idle. Otherwise it is one task that has waited too long, for
+        any worker (id None). Nothing overtakes a task that is `_MAX_PASSED_S` overdue.
         """
         waiting, now_s = self._waiting_for_own, asyncio.get_running_loop().time()
         if not waiting or not self._pool.has_room:
@@ -130,7 +134,10 @@ class TaskBatcher[Task: WorkerTask, Outcome]:
         return pid, taken
 
     async def _wait_for_change(self) -> None:
-        """The sender whose worker becomes free looks for the next tasks itself."""
+        """Wait for a new task, or until a task has waited long enough for its own worker.
+
+        A worker that becomes free needs no signal: its sender fetches the next tasks itself.
+        """
         self._has_tasks.clear()
         if not self._waiting_for_own:
             await self._has_tasks.wait()

@@ -37,14 +37,16 @@ if TYPE_CHECKING:
     from kilocam.analysis.detection.pipeline import WindowAnalyser
 
 NICENESS = 15
-"""Added to that of the analysis process, so that live object detection comes first."""
+"""Added to the niceness of workers for other models, so that live object detection comes first."""
 _LOOK_NICENESS = 5
 ADDRESS_SPACE = 6 * 1024**3
-"""Bytes of address space, so that a faulty decoder cannot use up the machine's memory."""
+"""Limit for a worker's address space in bytes, so that a faulty decoder cannot use up the
+memory."""
 GRAPHICS_DATA_BYTES = 16 * 1024**3
-"""The limit on writable memory that replaces it, because graphics drivers reserve far more."""
+"""Limit for a worker's writable memory. It replaces `ADDRESS_SPACE` in workers that may use a
+graphics driver, because those reserve far more addresses."""
 _PIPE_BYTES = 512 * 1024
-"""A batch of windows fits, so that it is passed in one step."""
+"""Size of the pipes to and from a worker: a batch of windows fits, and is passed in one write."""
 _PAGE = resource.getpagesize()
 _STATM = "/proc/self/statm"
 
@@ -55,10 +57,12 @@ def serve_tasks(
     answers: BinaryIO,
     first_step: Callable[[list[Any]], Sequence[object]] = lambda batch: batch,
 ) -> None:
-    """Answer tasks until standard input closes; `prepare` loads the models.
+    """Answer tasks until standard input closes.
 
-    `first_step` completes the tasks of a batch before any is done. Its code then stays in the
-    CPU's caches. `Any`: the pool and the worker are started for the same kind of task.
+    `prepare` loads the models, and returns the function that does one task. `first_step` adds what
+    the tasks of a batch lack, such as their footage. It handles all of them before any is done, so
+    its code stays in the CPU's caches. Tasks are `Any`, because their type depends on the kind of
+    worker.
     """
     # Kept open, because opening the file takes ten times as long as reading it.
     statm = os.open(_STATM, os.O_RDONLY)

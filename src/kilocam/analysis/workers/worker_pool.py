@@ -52,14 +52,14 @@ class PoolOptions:
     """Number of workers, their deadlines and limits."""
 
     workers: int = field(default_factory=lambda: math.ceil(machine_cores()))
-    """One for each core."""
+    """The most worker processes; by default one for each core."""
     min_workers: int | None = None
     """Workers beyond this number start after `grow_after_s` of high load, and each ends after
     `shrink_after_s` of low load. None: all start with their first task, and stay."""
     grow_after_s: float = 1.0
     shrink_after_s: float = 60.0
     idle_s: float | None = None
-    """All workers end after so long without a task, which frees their models. None: they stay."""
+    """All workers end after this time without a task, which frees their models. None: they stay."""
     start_s: float = 60.0
     """How long a worker that loads its models may go without progress."""
     task_s: float = 20.0
@@ -68,7 +68,10 @@ class PoolOptions:
     max_rss_bytes: int = 1024**3
 
     def for_command(self, command: Sequence[str]) -> Self:
-        """A graphics driver takes gigabytes, and may compile the network for minutes."""
+        """These options, with a longer start and more memory if the command uses a graphics card.
+
+        A graphics driver takes gigabytes, and may compile the network for minutes.
+        """
         if split_accelerator(command)[0] not in GRAPHICS_ACCELERATORS:
             return self
         return replace(self, start_s=self.start_s + 900, max_rss_bytes=6 * self.max_rss_bytes)
@@ -97,11 +100,12 @@ class WorkerPool[Task: WorkerTask, Outcome]:
         self.counts = PoolCounts()
         self._command = tuple(command)
         self.size = min(self.options.min_workers or self.options.workers, self.options.workers)
-        """Workers that may have a task at the same time."""
+        """The number of workers that may have a task at the same time now."""
         self.max_size: Callable[[], int] = lambda: self.options.workers
-        """Gives the size up to which the pool follows the load."""
+        """Gives the largest `size` to which the pool may grow under load."""
         self.grow_after_s: Callable[[], float] = lambda: self.options.grow_after_s
-        """May give a longer time, so that a short peak starts no worker."""
+        """Gives how long high load must last before a worker is added, so that a short peak adds
+        none."""
         self._done_s = 0.0
         self._busy_since_s: dict[_WorkerProcess, float] = {}
         self._taken_slots = 0
@@ -133,7 +137,10 @@ class WorkerPool[Task: WorkerTask, Outcome]:
         return self._done_s + sum(now_s - since_s for since_s in self._busy_since_s.values())
 
     async def follow_load(self) -> None:
-        """Start and end the workers beyond `min_workers`, until cancelled; if there are any."""
+        """Start and end the workers beyond `min_workers` as the load changes, until cancelled.
+
+        Returns at once if the pool has a fixed size.
+        """
         options = self.options
         demand = ProcessDemand(
             least=self.size,
@@ -176,7 +183,7 @@ class WorkerPool[Task: WorkerTask, Outcome]:
         self._command = tuple(command)
 
     async def keep_started(self) -> None:
-        """Start a worker unless there is one, and postpone the end by `idle_s`."""
+        """Start a worker unless one runs, and restart the `idle_s` timer."""
         if not self._all:
             self._idle.append(await self._start())
         self._note_use()
@@ -390,11 +397,12 @@ class _WorkerProcess:
         self._input, self._answers = process.stdin, process.stdout
         self.tasks = 0
         self.batch_count = 0
-        """Batches that are sent and not answered."""
+        """Number of batches that were sent to the worker and are not answered yet."""
         self.began_s = 0.0
-        """When it began with its present batch."""
+        """Monotonic time at which the worker began its present batch."""
         self.leaving = False
-        """It ends after its task: it has a successor, uses too much memory, or was told to."""
+        """The worker ends after its task: it has a successor, uses too much memory, or was asked to
+        stop."""
         self._reading = asyncio.Lock()
 
     async def ready(self, deadline_s: float) -> None:

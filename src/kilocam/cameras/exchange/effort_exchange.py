@@ -22,7 +22,7 @@ def _codec() -> TypeAdapter[EffortReport]:
 
 
 async def send_effort_reports(bus: Bus, report: Callable[[], EffortReport]) -> None:
-    """Send until cancelled."""
+    """Broadcast this analyst's `report()` at intervals, until cancelled."""
     topic = bus.broadcast(_TOPIC)
     while True:
         await topic.send(_codec().dump_json(report()))

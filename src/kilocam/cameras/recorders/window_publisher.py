@@ -1,10 +1,13 @@
 """Publishes every window of footage on the queue, so that it is analysed.
 
-A window is published as soon as its first piece can be read. Windows are collected for a moment,
-because a message costs more than its content. While the queue is slow or down, they wait in memory.
-Those that do not fit there, or that an earlier process left, are read from the stored footage, from
-the watermark on; new windows do not wait for them. A window may be published twice, which analysis
-tolerates.
+A window is published as soon as its first piece can be read. Windows are collected for a moment and
+sent together, because a message costs more than its content. While the queue is slow or down, they
+wait in memory.
+
+The watermark is the position in the log up to which all windows are published; it is kept in a
+file. Windows that do not fit into memory, or that an earlier process did not publish, are read from
+the stored footage after the watermark (a replay). New windows do not wait for a replay. A window
+may be published twice, which analysis tolerates.
 """
 
 import asyncio
@@ -32,23 +35,33 @@ _log = logging.getLogger(__name__)
 MAX_WINDOW_AGE_US = HOUR_US
 """Older windows are not analysed any more, so they are not published either."""
 _BATCH = 2_000
-"""Windows published at once. They fit into one message of 1 MiB, if they have the same subject."""
+"""The most windows that are published at once. They fit into one message of 1 MiB."""
 _MAX_COLLECTED = 60_000
-"""Windows that wait for the queue: a minute of 2000 cameras, in 20 MB."""
+"""The most windows that wait in memory for the queue: a minute of 2000 cameras, in 20 MB."""
 _PAUSE_S = 0.01
-"""Pause after each message: with 1000 cameras, 64 messages for 64 partitions every 0.6 s."""
-_SHORT_PAUSE_S, _FEW_WINDOWS_PER_S = 0.005, 300
-"""The pause with up to 600 cameras."""
+"""The usual pause for each message, in which more windows are collected. With 1000 cameras, a
+message for each of the 64 partitions then goes out every 0.6 s."""
+_SHORT_PAUSE_S = 0.005
+"""The pause for each message while windows arrive more slowly than `_FEW_WINDOWS_PER_S`."""
+_FEW_WINDOWS_PER_S = 300
+"""The rate of windows of 600 cameras. Below it, a short delay matters more than few messages."""
 _LONG_PAUSE_S = 0.015
-"""The pause while windows come faster than ..."""
+"""The pause for each message while windows arrive faster than `_MANY_WINDOWS_PER_S`."""
 _MANY_WINDOWS_PER_S = 800
-"""... this, as from 1600 cameras."""
+"""The rate of windows of 1600 cameras. Above it, fewer and larger messages save CPU time."""
 _SELECTOR_LEAD_US = 3 * SILENT_US
-"""So much earlier a replay begins, to choose the same streams as during recording."""
-_WRITE_POLL_S, _MAX_WRITE_POLLS = 0.01, 25
-"""The wait for the write of a window's first piece; a slow disk must not hold up the others."""
-_SETTLE_S, _CALM_SETTLES = 0.5, 4
+"""A replay starts reading this long before its first window. Its `WindowSelector` then chooses
+between main and sub stream as it did during recording."""
+_WRITE_POLL_S = 0.01
+"""The interval at which the publisher checks whether a window's first piece is on disk."""
+_MAX_WRITE_POLLS = 25
+"""After this number of checks windows are published anyway: a slow disk must not hold up others."""
+_SETTLE_S = 0.5
+"""While the publisher is behind, it tries to catch up and saves the watermark at this interval."""
+_CALM_SETTLES = 4
+"""While the publisher is not behind, it saves the watermark every `_SETTLE_S` times this."""
 _WARN_AFTER_S = 5.0
+"""A problem with the queue is logged once it has lasted this long."""
 _SEND_S = 10.0
 _FLUSH_S = 10.0
 _RETRY_DISKS_S = 30.0
@@ -59,7 +72,7 @@ _BySubject = Mapping[str, tuple[GopRef, ...]]
 
 @dataclass(frozen=True, slots=True)
 class _UnreadWindows:
-    """Disks that could not be read for the windows between two sequence numbers."""
+    """Disks that a replay could not read, and the range of sequence numbers that it lacks."""
 
     paths: frozenset[Path]
     after: int
@@ -93,13 +106,14 @@ class WindowPublisher:
         self._mark = LogPosition(recorder=recorder, sequence=0)
         self._saved = self._mark
         self._acknowledged = self._mark
-        """The queue has all collected windows up to here."""
+        """The position in the log up to which the queue has stored all collected windows."""
         self._collected: list[tuple[GopRef, LogPosition]] = []
         self._subjects: set[str] = set()
         self._waiting = asyncio.Event()
         self._is_collecting = False
         self._missing_upto: int | None = None
-        """Windows between the watermark and this sequence number were not collected."""
+        """Windows between the watermark and this sequence number need a replay. None: no window
+        does."""
         self._unread: _UnreadWindows | None = None
         self._retry_disks_s = 0.0
         self._is_repeating = False
@@ -124,7 +138,7 @@ class WindowPublisher:
 
     @property
     def _recorder_count(self) -> float:
-        """An estimate from this recorder's share of the partitions."""
+        """Estimate the number of recorders from the share of the partitions that this one uses."""
         return max(1.0, PARTITIONS / (len(self._subjects) or PARTITIONS))
 
     def announce(self, ref: GopRef, position: LogPosition) -> None:
@@ -157,7 +171,11 @@ class WindowPublisher:
         self._collected.clear()
 
     async def _publish_on(self, log: LogWriter) -> None:
-        """One round follows the other, so a slow queue gets fewer and larger messages."""
+        """Publish collected windows in rounds.
+
+        A round begins only after the last one has ended, so a slow queue gets fewer and larger
+        messages.
+        """
         clock = asyncio.get_running_loop().time
         started_s = clock()
         while True:
@@ -175,7 +193,10 @@ class WindowPublisher:
             await asyncio.sleep(started_s + pauses * pause_s - clock())
 
     async def _publish_collected(self, log: LogWriter) -> float:
-        """Send a message for each tenant and partition; returns the number of pauses for them."""
+        """Publish a batch, in one message for each tenant and partition.
+
+        Returns how many pauses (`_pause_s`) must pass before the next round.
+        """
         batch, self._collected = self._collected[:_BATCH], self._collected[_BATCH:]
         # Several windows may have one position, so a part of them does not move the watermark.
         upto = self._acknowledged if self._collected else max(at for _, at in batch)
@@ -220,6 +241,7 @@ class WindowPublisher:
             self._is_repeating = False
 
     async def _settle_on(self, log: LogWriter) -> None:
+        """Replay missed windows and save the watermark, at intervals and without end."""
         while True:
             try:
                 await self._catch_up(log)
@@ -259,10 +281,10 @@ class WindowPublisher:
     async def _replay(
         self, log: LogWriter, after: int, upto: int, *, is_retry: bool = False
     ) -> None:
-        """Publish the windows between two sequence numbers.
+        """Read the windows between two sequence numbers from stored footage, and publish them.
 
-        Several threads write accepted footage a moment later. The watermark must not pass footage
-        that cannot be read yet.
+        The log is flushed first, because its threads write footage a moment after accepting it. The
+        watermark must not pass footage that cannot be read yet.
         """
         if not await asyncio.to_thread(log.flush, _FLUSH_S):
             raise BusUnavailable("the disk does not respond")
@@ -307,7 +329,11 @@ class WindowPublisher:
                 raise outcome
 
     def _log_problem(self, problem: str) -> None:
-        """Log each problem once if it lasts: at a stop the queue ends before this process."""
+        """Show a problem in Health, and log it once it has lasted `_WARN_AFTER_S`.
+
+        Short problems are normal: when Kilocam stops, the queue ends before this process. An empty
+        text clears the problem.
+        """
         now = time.monotonic()
         if not self._problem:
             self._problem_since = now
@@ -345,7 +371,7 @@ class WindowPublisher:
 
 
 def _pause_s(windows: float, collected_s: float) -> float:
-    """The pause after each message for the windows that were collected in some time."""
+    """Choose the pause for each message, by the rate at which windows have arrived."""
     if windows < collected_s * _FEW_WINDOWS_PER_S:
         return _SHORT_PAUSE_S
     return _LONG_PAUSE_S if windows > collected_s * _MANY_WINDOWS_PER_S else _PAUSE_S
@@ -365,7 +391,7 @@ def _unreadable(paths: Iterable[Path], position: LogPosition, cipher: RecordCiph
 def _selected(
     found: Iterable[tuple[GopRef, LogPosition]], after: int
 ) -> Iterator[tuple[GopRef, LogPosition]]:
-    """The windows to publish of those after a sequence number."""
+    """Filter replayed windows: keep those after a sequence number, of the stream to analyse."""
     selector = WindowSelector()
     for ref, position in found:
         for each in selector.select(ref):
@@ -397,7 +423,7 @@ def gops_message_id(refs: Sequence[GopRef]) -> str:
 
 
 def _trace_published(messages: Iterable[Sequence[GopRef]], *, replayed: bool) -> None:
-    """Trace windows that the queue has; `replayed` ones were read from stored footage."""
+    """Begin the trace of each published window; `replayed` ones came from stored footage."""
     for refs in messages if is_tracing() else ():
         for ref in refs:
             begin_window_trace(ref, {"kilocam.codec": ref.codec, "kilocam.replayed": replayed})

@@ -23,27 +23,29 @@ SILENT_US = 4_000_000
 _CLOCK_STEP_US = 10_000_000
 _MAX_HELD = 16
 _MAX_STEP_US = 3_000_000
-"""Windows of a stream that has no break begin at most this far apart."""
+"""The longest time between the starts of two windows of a stream that has no gap."""
 
 
 @dataclass(slots=True)
 class _Streams:
-    """Starts of the newest windows of a camera with a sub stream."""
+    """The selector's state for one camera that has a sub stream; times are starts of windows."""
 
     main_us: int = 0
     sub_us: int = 0
     published_main_us: int = 0
     held: deque[GopRef] = field(default_factory=lambda: deque(maxlen=_MAX_HELD))
-    """The newest windows of the main stream; they take over if the sub stream has ended."""
+    """The newest windows of the main stream, not published. They are published if the sub stream
+    turns out to have stopped."""
     last_sub: GopRef | None = None
-    """The newest published window, if it is of the sub stream."""
+    """The newest published window; None if that came from the main stream."""
     break_us: tuple[int, int] = (0, 0)
-    """The published windows around the sub stream's last break, which the main stream fills."""
+    """Starts of the windows before and after the sub stream's last gap. Windows of the main stream
+    between the two are published."""
     problem: str = ""
 
 
 class WindowSelector:
-    """Takes the windows of all streams in the order of recording."""
+    """Picks the windows to analyse from those of all streams, given in the order of recording."""
 
     def __init__(self) -> None:
         self._cameras: dict[tuple[str, str], _Streams] = {}
@@ -51,7 +53,10 @@ class WindowSelector:
         """Start of the newest window of each camera that has shown no sub stream yet."""
 
     def select(self, ref: GopRef) -> Sequence[GopRef]:
-        """The windows to publish now, all under the id of their camera."""
+        """Take a new window, and return the windows to publish now: none, this one, or held ones.
+
+        Windows of a sub stream are returned with the id of their camera.
+        """
         if ref.camera.endswith(SUB_STREAM_SUFFIX):
             key = camera_of(CameraKey(ref.tenant, ref.camera))
             if (streams := self._cameras.get(key)) is None:

@@ -13,22 +13,23 @@ _LIFETIME_US = 15_000_000
 
 
 class Effort(StrEnum):
-    """From the lowest step to the highest. The values are those of `analysis.effort`."""
+    """How closely analysis watches cameras, lowest step first; the values of `analysis.effort`."""
 
     MINIMAL = "minimal"
-    """Key frames of cameras with activity; one of a quiet camera every few seconds."""
+    """Only key frames: those of cameras with activity, and one of a quiet camera every few
+    seconds."""
     LOW = "low"
-    """Also two pictures a second while an object moves."""
+    """As `MINIMAL`, plus two pictures a second while an object moves."""
     MEDIUM = "medium"
-    """Four pictures a second as soon as they are stored, while there is motion."""
+    """While there is motion, four pictures a second are analysed as soon as they are stored."""
     HIGH = "high"
-    """Also the first picture of every window of quiet cameras."""
+    """As `MEDIUM`, plus the first picture of every window of quiet cameras."""
     FULL = "full"
-    """Also a check in the middle of a quiet window, if a visit is likely."""
+    """As `HIGH`, plus a picture in the middle of a quiet window if a visit is likely."""
 
     @property
     def rank(self) -> int:
-        """0 for the lowest step."""
+        """The position of this step in the order; 0 for the lowest."""
         return _RANKS[self]
 
     def reaches(self, other: Effort) -> bool:
@@ -40,14 +41,14 @@ _RANKS = {each: rank for rank, each in enumerate(Effort)}
 
 
 class EffortCause(StrEnum):
-    """Why a camera is at its step."""
+    """Why a camera is analysed at its step of effort, and not at a higher one."""
 
     HIGHEST = "highest"
-    """There is no higher one."""
+    """The camera is at the highest step."""
     SETTING = "setting"
-    """`analysis.effort` allows no higher one."""
+    """The setting `analysis.effort` allows no higher step."""
     LOAD = "load"
-    """The machine has no time for a higher one."""
+    """The machine has no time for a higher step."""
     CAMERA = "camera"
     """The camera's own detector decides what is analysed."""
 
@@ -68,7 +69,7 @@ _CAUSE_TEXTS = {
 
 
 def describe_effort(effort: Effort, cause: EffortCause) -> str:
-    """One or two sentences for users."""
+    """Explain a step of effort and its cause to users, in one or two sentences."""
     if cause is EffortCause.CAMERA:
         return "The camera's own detector is in charge."
     return _STEP_TEXTS[effort] + _CAUSE_TEXTS.get(cause, "")
@@ -80,30 +81,31 @@ class FailingCamera:
 
     key: CameraKey
     reason: str
-    """A `SkipReason`, perhaps of a later version."""
+    """The value of a `SkipReason`; a string, because a newer analyst may send one that is unknown
+    here."""
     since_us: int
     detail: str
 
 
 @dataclass(frozen=True, kw_only=True)
 class EffortReport:
-    """The step of one analysis process."""
+    """What one analysis process reports about its cameras: the step of effort, and failures."""
 
     effort: Effort
     highest: Effort
     partitions: tuple[int, ...]
     left_to_cameras: frozenset[CameraKey] = frozenset()
-    """The cameras whose own detector answers for their newest window."""
+    """The cameras whose built-in detector replaces ours for their newest window."""
     failing: tuple[FailingCamera, ...] = ()
 
     @cached_property
     def failing_by_key(self) -> dict[CameraKey, FailingCamera]:
-        """The same by camera."""
+        """The entries of `failing`, by camera."""
         return {each.key: each for each in self.failing}
 
     @property
     def cause(self) -> EffortCause:
-        """Of all other cameras."""
+        """Why the cameras are at this step; it does not apply to `left_to_cameras`."""
         if self.effort is not self.highest:
             return EffortCause.LOAD
         return EffortCause.HIGHEST if self.effort is Effort.FULL else EffortCause.SETTING
@@ -116,7 +118,7 @@ class EffortReports:
         self._reports = Cache[int, EffortReport](2 * SUBPARTITIONS, clock)
 
     def add(self, report: EffortReport) -> None:
-        """Replace earlier reports about the same cameras."""
+        """Store a report; it replaces earlier ones about the same partitions."""
         for partition in report.partitions:
             whole = whole_partition(partition)
             for outdated in subpartitions_of(whole) if partition == whole else (whole,):
@@ -124,13 +126,13 @@ class EffortReports:
             self._reports.put(partition, report, lifetime_us=_LIFETIME_US)
 
     def effort_of(self, key: CameraKey) -> tuple[Effort, EffortCause] | None:
-        """None if no analyst has reported the camera's partition recently."""
+        """A camera's step of effort and its cause; None without a recent report."""
         if (report := self._report_of(key)) is None:
             return None
         return report.effort, EffortCause.CAMERA if key in report.left_to_cameras else report.cause
 
     def failure_of(self, key: CameraKey) -> FailingCamera | None:
-        """None unless the camera's analyst reports that its windows keep failing."""
+        """Why a camera's windows keep failing; None if its analyst reports no failure."""
         report = self._report_of(key)
         return report.failing_by_key.get(key) if report else None
 

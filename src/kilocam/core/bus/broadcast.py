@@ -14,7 +14,10 @@ _WAIT_S = 1.0
 
 
 class Broadcast:
-    """One topic. Listening causes no traffic, and no method raises without a connection."""
+    """Sends and receives the messages of one topic.
+
+    Listening causes no traffic. No method raises while there is no connection.
+    """
 
     def __init__(self, connection: BusConnection, topic: str) -> None:
         self._connection = connection
@@ -43,7 +46,7 @@ class Broadcast:
 
 
 async def watch_subject(connection: BusConnection, subject: str) -> AsyncGenerator[None]:
-    """Yield after each subscription, and once for all messages since the last time.
+    """Yield whenever a subject may have news: after new messages, and after each reconnection.
 
     This needs no consumer and decodes nothing, and a stream need not have stored the message yet.
     """

@@ -26,11 +26,13 @@ from kilocam.core.retry import backoff
 
 _CONNECT_S = 5
 _CONNECT_ONE_S = 2
-"""For one server of several, so that a dead machine leaves time for the next one."""
+"""Time limit for connecting to one server of several, so that a dead machine leaves time to try the
+next one."""
 _PING_EVERY_S = 2.0
 _PONG_WITHIN_S = 4
 _CONFLICT_RETRY_S = 10.0
 _MOMENT_S = 5.0
+"""A lost connection is logged only after it has been away for this long."""
 _UNSUBSCRIBE_S = 0.5
 
 _log = logging.getLogger(__name__)
@@ -58,7 +60,7 @@ class BusTarget:
 
 
 def _raise_if_cancelled() -> None:
-    """The client can lose a cancellation while it flushes."""
+    """Raise a pending cancellation of this task, which nats-py can swallow while it flushes."""
     if (task := asyncio.current_task()) is not None and task.cancelling():
         raise asyncio.CancelledError
 
@@ -74,7 +76,10 @@ class BusSession:
     async def subscribed(
         self, subject: str, receive: Callable[[Msg], Awaitable[None]]
     ) -> AsyncIterator[None]:
-        """Get messages until the context ends, so that a task that starts again gets none twice."""
+        """Pass a subject's messages to `receive` during the block.
+
+        The subscription ends with the block, so a task that restarts gets no message twice.
+        """
         subscription = await self.client.subscribe(subject, cb=receive)
         try:
             yield
@@ -94,7 +99,8 @@ class BusConnection:
         self.target = target
         self.connects = 0
         self.new_streams: dict[str, int] = {}
-        """Streams that were found to be created again, with their epoch."""
+        """The creation time (epoch) of each stream that was deleted and created again, so that this
+        is logged only once."""
         self._name = name
         self._prepare = prepare
         self._session: BusSession | None = None

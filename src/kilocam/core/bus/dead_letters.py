@@ -23,12 +23,12 @@ _HEADERS_LIMIT = 2000
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DeadLetter:
-    """One dead letter."""
+    """A message that could not be read, with the reason."""
 
     sequence: int
     reason: str
     subject: str
-    """The original subject."""
+    """The subject to which the message was first sent."""
     headers: Mapping[str, str]
     body: bytes
     buried_us: int

@@ -19,7 +19,7 @@ DEAD_LETTERS_STREAM = "DEAD"
 
 DUPLICATES_S = 120.0
 REPLICAS = 3
-"""Copies of each stream in a cluster; two of them are enough to go on."""
+"""Copies of each stream in a cluster. The stream works while two of them are available."""
 _API_S = 5.0
 _MIB = 1 << 20
 

@@ -42,7 +42,7 @@ class KeyValueChange[T]:
 
 @dataclass(frozen=True, slots=True)
 class KeyValueSynced:
-    """All values that existed when the watch began were delivered."""
+    """Marker in a watch: all values that existed when it began have been delivered."""
 
     anew: bool
     """The bucket was created again, so earlier values are invalid."""

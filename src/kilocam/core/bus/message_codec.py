@@ -106,7 +106,7 @@ def _no_constant(text: str) -> object:
 _ENCODER = json.JSONEncoder(separators=(",", ":"), allow_nan=False)
 _DECODER = json.JSONDecoder(parse_constant=_no_constant)
 _PLAIN = (str, int, float, bool)
-"""Types that JSON has, too."""
+"""Types that JSON represents directly, without a conversion."""
 
 
 # Writing

@@ -1,4 +1,4 @@
-"""Deletes messages of a stream before its limits do."""
+"""Deletes stored messages of a stream earlier than its limits of age and size would."""
 
 from collections.abc import Callable
 from contextlib import suppress
@@ -12,7 +12,7 @@ from kilocam.core.bus.connection import BusConnection, map_nats_errors
 async def erase_stored_messages(
     connection: BusConnection, stream: str, subject: str, is_erased: Callable[[bytes], bool]
 ) -> None:
-    """Go through the present messages of a subject; the server overwrites the chosen ones."""
+    """Delete each stored message of a subject whose body `is_erased`; the server overwrites it."""
     with map_nats_errors(connection.target.redacted_url), suppress(NotFoundError):
         manager = JetStreamManager(connection.session().client)
         sequence, last = 0, (await manager.stream_info(stream)).state.last_seq
@@ -25,7 +25,11 @@ async def erase_stored_messages(
 
 
 async def purge_old_messages(connection: BusConnection, stream: str, before_us: int) -> None:
-    """Delete all that were stored before a time. Servers before 2.11 cannot look up a time."""
+    """Delete all messages of a stream that were stored before a time.
+
+    The first message to keep is found by binary search, because NATS before 2.11 cannot look up a
+    time.
+    """
     with map_nats_errors(connection.target.redacted_url), suppress(NotFoundError):
         manager = JetStreamManager(connection.session().client)
         state = (await manager.stream_info(stream)).state
@@ -41,7 +45,10 @@ async def purge_old_messages(connection: BusConnection, stream: str, before_us: 
 
 
 async def _is_older(manager: JetStreamManager, stream: str, sequence: int, before_us: int) -> bool:
-    """Of the first message from a number on; erasures leave holes."""
+    """Whether the first message at or after a sequence number was stored before a time.
+
+    The message with that very number may have been erased.
+    """
     with suppress(NotFoundError):
         message = await manager.get_msg(stream, sequence, subject=">", next=True)
         return message.time is not None and message.time.timestamp() * 1e6 < before_us

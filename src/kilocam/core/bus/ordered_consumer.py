@@ -38,7 +38,7 @@ class DeliveredMessage:
     position: StreamPosition
     published_us: int
     pending: int
-    """Number of messages after this one."""
+    """Number of messages of the subject that wait to be read after this one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +50,7 @@ class RawMessage:
     published_us: int
     pending: int
     fresh: bool
-    """The first message over a new connection."""
+    """True for the first item after each connection or reconnection."""
 
 
 class StartFrom(Enum):
@@ -80,7 +80,10 @@ class OrderedConsumer:
         self._first = first
 
     def messages(self) -> AsyncGenerator[RawMessage]:
-        """Yield messages without end; one with `msg` None if nothing waits on a new connection."""
+        """Yield the subject's messages without end.
+
+        If nothing waits after a connection is made, one item without a `msg` says so.
+        """
         return read_sessions(self._connection, self._subject, self._one_session)
 
     async def _one_session(self, session: BusSession) -> AsyncGenerator[RawMessage]:
@@ -133,7 +136,7 @@ class OrderedConsumer:
 
 
 def _metadata(msg: Msg) -> Iterator[int]:
-    """Sequence in the stream, sequence of the consumer, time, and number of messages after it.
+    """Parse a message's stream sequence, consumer sequence, time in ns and number pending.
 
     They stand in the reply subject, in one of two forms (ADR-15). `Msg.metadata` is much slower.
     """
@@ -147,9 +150,9 @@ class StreamBacklog:
     """The unread messages of a subject."""
 
     since_us: int
-    """When the oldest one was published."""
+    """When the oldest unread message was published."""
     upto: StreamPosition
-    """Position of the newest one."""
+    """Position of the newest unread message."""
 
 
 async def read_backlog(

@@ -24,7 +24,7 @@ _HEARTBEAT_S = 1.0
 _GONE_US = 3_500_000
 _ANSWER_S = 1.0
 _MAX_HANDLERS = 256
-"""Messages in work at once; further ones count as missed."""
+"""The most messages that are handled at once. Further ones are dropped, and set `missed`."""
 
 PeerHandler = Callable[[bytes], Awaitable[bytes | None]]
 """Applies a message of another process; the result is the answer."""
@@ -46,7 +46,7 @@ class _Question:
 
 
 class PeerGroup:
-    """This process in a group. Without a connection it is alone, and no method raises.
+    """This process's membership in a group. Without a connection it is alone, and nothing raises.
 
     Attributes:
         state: what heartbeats say about this process.
@@ -89,7 +89,7 @@ class PeerGroup:
         await self._ask(topic, body, is_change=True)
 
     async def ask(self, topic: str, body: bytes) -> list[bytes]:
-        """The answers of those others that answer in time, without the empty ones."""
+        """Ask the other processes; return the non-empty answers that come within a second."""
         return await self._ask(topic, body, is_change=False)
 
     async def _ask(self, topic: str, body: bytes, *, is_change: bool) -> list[bytes]:

@@ -25,7 +25,8 @@ EXPECTED_ID_HEADER = "Nats-Expected-Last-Msg-Id"
 
 _SWEEP_S = 0.25
 _WRONG_REVISION = (10070, 10071, 10164)
-"""Another last id, another last sequence; a cluster: another write of the key is under way."""
+"""JetStream's error codes for a failed compare-and-set: wrong last message id, wrong last sequence,
+and (in a cluster) another write of the key in progress."""
 _HEADERS_ALLOWANCE = 4096
 
 _REMEDY = (
@@ -66,8 +67,8 @@ class Publisher:
         self._session: BusSession | None = None
         self._inbox = ""
         self._refused: dict[str, str] = {}
-        """Streams that did not store their last message, with the reason, while the connection
-        lives."""
+        """The reason for each stream that did not store its last message. A new connection clears
+        it."""
         self.sent = 0
         self.stored = 0
         self.duplicates = 0
@@ -243,6 +244,9 @@ def _read_ack(subject: str, msg: Msg) -> tuple[int, bool] | BusError:
 
 
 def _looked_at(stored: asyncio.Future[int]) -> None:
-    """Mark a failure as handled, for senders that repeat from a checkpoint instead."""
+    """Retrieve a future's exception, so that asyncio does not log it as never retrieved.
+
+    Some senders ignore the future, and repeat from a checkpoint instead.
+    """
     if not stored.cancelled():
         stored.exception()

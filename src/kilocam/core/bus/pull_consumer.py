@@ -19,9 +19,11 @@ _EXPIRES_S = 30
 _HEARTBEAT_S = 2
 _SILENCE_S = 5.0
 _QUIET_EXPIRES_S = 60
-"""Of a request without heartbeats; those of 64 partitions are most of a small system's messages."""
+"""Lifetime of a pull request without heartbeats. It is long, because the requests for 64 partitions
+are most of the messages in a small installation."""
 _PROMPT_S = 10.0
-"""A consumer that was asked so recently has not been forgotten."""
+"""If the last pull request ended less than this long ago, the server still has the consumer, and
+the next request needs no heartbeats."""
 _NS = 1_000_000_000
 RETRY_S = 0.5
 
@@ -31,7 +33,7 @@ _log = logging.getLogger(__name__)
 async def read_sessions[T](
     connection: BusConnection, subject: str, read: Callable[[BusSession], AsyncGenerator[T]]
 ) -> AsyncGenerator[T]:
-    """Yield the items that `read` yields over one connection after the other, without end."""
+    """Yield the items of `read` without end; it is called again for each new connection."""
     retry = RetryDelay(_log, f"reading {subject}", first_s=RETRY_S, longest_s=RETRY_S)
     while True:
         try:
@@ -143,7 +145,10 @@ class _AnswerQueue:
 
 
 async def _next_message(server: str, queue: _AnswerQueue) -> Msg | None:
-    """None at the end of a request, which has messages, heartbeats, finally a status (ADR-13)."""
+    """Wait for the next message of a pull request; None when the request has ended.
+
+    The server answers a request with messages and heartbeats, and finally a status (ADR-13).
+    """
     while True:
         msg = await queue.get()
         status = msg.headers.get("Status") if msg.headers and not msg.data else None

@@ -25,7 +25,7 @@ _PLAIN: dict[object, CoreSchema] = {
 
 
 class RecordCodec:
-    """The codec of one class; `find_record_codec` returns it."""
+    """Converts one dataclass to and from JSON; create it with `find_record_codec`."""
 
     def __init__(self, schema: CoreSchema) -> None:
         self._serializer = SchemaSerializer(schema, {"ser_json_inf_nan": "null"})

@@ -1,8 +1,8 @@
-"""Recognises motion that the detector has already explained: leaves, water, a flag.
+"""Recognises harmless motion in which the detector found nothing before: leaves, water, a flag.
 
-A restless cell tolerates the largest difference from the background that it had in a picture
-without an object. Somebody who passes the leaves differs more, or elsewhere, and so gets the
-detector.
+Each cell that often moves tolerates the largest difference from the background that it had in a
+picture without an object. Somebody who passes the leaves differs more, or in other cells, so the
+detector runs.
 """
 
 from collections.abc import Iterable
@@ -25,7 +25,7 @@ from kilocam.core.types.geometry import Box
 
 
 class ExplainedMotion:
-    """Judges one picture."""
+    """Compares the change in one picture with what its cells tolerate, and updates that."""
 
     def __init__(self, usual: Background, grey: Grey, motion: PictureMotion, at_us: int) -> None:
         self._usual, self._grey, self._motion, self._at_us = usual, grey, motion, at_us
@@ -34,14 +34,14 @@ class ExplainedMotion:
 
     @property
     def covers_change(self) -> bool:
-        """Whether the picture has a change, and too little of it is new to be an object."""
+        """Whether the picture has a change, but one that its cells tolerate almost fully."""
         if not self.tolerance.cells or self._motion.for_detector is None:
             return False
         new = self._motion.changed & self.tolerance.is_exceeded(self._differences)
         return bool(np.count_nonzero(without_speckles(new)) < MIN_CELLS)
 
     def learn(self, objects: Iterable[Box]) -> None:
-        """Call it if the detector has got the picture; `objects` may be visitors."""
+        """Raise the tolerance of restless cells outside `objects`, after the detector has run."""
         motion = self._motion
         if motion.for_detector is not None:
             cells = motion.changed & motion.restless & ~cells_under(objects)

@@ -1,4 +1,4 @@
-"""Learns at once the place that an object has left.
+"""Updates the background at once where an object has left.
 
 An object that stays becomes part of the background, so its place differs after it has gone. The
 outline of such a change is an edge in the background, and hardly one in the picture. With an
@@ -30,7 +30,7 @@ _MAX_REGIONS = 4
 def learn_left_places(
     background: Background, grey: Grey, motion: PictureMotion, objects: Iterable[Box]
 ) -> Background:
-    """The background with the empty places of a picture in which the detector found `objects`."""
+    """Return the background with vacated places copied from the picture; `objects` are in view."""
     now, mean, noise = as_floats(background.cells, grey)
     occupied, left = cells_under(objects), np.zeros_like(motion.changed)
     for region in find_regions(motion.changed)[:_MAX_REGIONS]:

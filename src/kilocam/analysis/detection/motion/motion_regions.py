@@ -9,7 +9,8 @@ from kilocam.core import group_values
 from kilocam.core.types.geometry import Box
 
 _GAP_CELLS = 1
-"""So many unchanged cells may lie within a region: parts of a thing look like the ground."""
+"""Changed cells with at most this number of unchanged ones between them form one region. Parts of
+an object often look like the ground."""
 
 
 class MotionRegion(NamedTuple):
@@ -20,7 +21,7 @@ class MotionRegion(NamedTuple):
 
     @property
     def filled_share(self) -> float:
-        """Of its box."""
+        """The share of the cells in the region's box that have changed."""
         return self.cell_count / (self.box[2] * WIDTH * self.box[3] * HEIGHT)
 
 
@@ -36,7 +37,7 @@ def find_regions(changed: Mask) -> list[MotionRegion]:
 
 
 _Run = tuple[int, int, int]
-"""A row, and its columns [from, to)."""
+"""Adjacent changed cells in one row: the row, and the columns [from, to)."""
 
 
 def _group_runs(runs: list[_Run]) -> list[list[_Run]]:

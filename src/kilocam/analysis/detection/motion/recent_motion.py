@@ -1,4 +1,4 @@
-"""Tells new motion from a change that stays, and from places that always move.
+"""Separates new motion from a change that does not move, and from places that always move.
 
 A cell that differs from the background may show a lamp that is on, or a place that somebody has
 left. It *moves* if it also differs from the picture of a moment ago. Cells that often move without
@@ -28,35 +28,41 @@ from kilocam.analysis.detection.motion.motion_regions import MotionRegion, find_
 from kilocam.core.types.geometry import Box
 
 MOMENT_US = 400_000
-"""The picture for comparisons is replaced at this age: a slow thing needs time to differ."""
+"""The earlier picture for comparisons is replaced at this age; slow things need time to differ."""
 MAX_MOMENT_US = 10_000_000
-RESTLESS_US, RESTLESS_SHARE = 40_000_000, 0.06
-"""A cell is restless if it has moved for this share of that time."""
+RESTLESS_US = 40_000_000
+"""Time constant over which the share of time in which a cell moves is averaged."""
+RESTLESS_SHARE = 0.06
+"""A cell is restless if it has lately moved for more than this share of the time."""
 UPSET_US = 10_000_000
-"""The background is in doubt for so long after most of a picture has differed from it."""
+"""After most of a picture has differed from the background, that is distrusted for this long."""
 _MAX_STEP_US = 1_000_000
-"""A picture stands for so much time at most, so that one passer-by makes no cell restless."""
+"""One picture counts as at most this much time of motion, so one passer-by makes no cell
+restless."""
 _NO_CELLS: Mask = np.zeros((HEIGHT, WIDTH), np.bool_)
 
 
 @dataclass(frozen=True)
 class PictureMotion:
-    """The cells of one picture."""
+    """Sorts the cells of one picture into changed, moving and restless ones."""
 
     changed: Mask
-    """They differ from the background."""
+    """The cells that differ from the background."""
     moving: Mask
+    """The changed cells that also differ from the picture of a moment ago."""
     restless: Mask
+    """The cells that often move without an object, such as leaves and water."""
     has_change: bool
     """Enough cells differ to be an object."""
     is_background_usable: bool
-    """False if there is none, or most of the picture differs from it."""
+    """False if there is no background yet, or most of the picture differs from it."""
     is_settled: bool = True
-    """No such picture was seen lately, so the background is the scene and not what hid it."""
+    """False for `UPSET_US` after most of a picture has changed. The background may then show
+    whatever covered the lens, and not the scene."""
 
     @property
     def for_detector(self) -> Mask | None:
-        """The changed cells, if they tell where an object may be."""
+        """The changed cells as a hint where objects are; None without a change or a background."""
         return self.changed if self.has_change and self.is_background_usable else None
 
     @cached_property
@@ -66,14 +72,14 @@ class PictureMotion:
 
     @cached_property
     def regions(self) -> list[MotionRegion]:
-        """Of the fresh cells, the largest first."""
+        """The connected regions of the `fresh` cells, the largest first."""
         return find_regions(self.fresh) if self.has_change else []
 
 
 def compare_motion(
     recent: RecentMotion | None, change: SceneChange, grey: Grey, at_us: int
 ) -> PictureMotion:
-    """Sort the changed cells of a picture."""
+    """Find out which changed cells of a picture move, and which are restless."""
     changed, is_usable = change.changed_cells, change.changed_cells is not None
     if changed is None:
         changed = ~_NO_CELLS if change.changed else _NO_CELLS
@@ -95,7 +101,10 @@ def learn_motion(
     at_us: int,
     objects: Iterable[Box],
 ) -> RecentMotion | None:
-    """The state for the next picture. Motion under `objects` makes no cell restless."""
+    """Update the recent motion with a picture; None once the camera is calm again.
+
+    Motion under `objects` makes no cell restless.
+    """
     recent = recent or RecentMotion(at_us - MOMENT_US)
     if (elapsed_us := at_us - recent.at_us) <= 0:
         return recent
@@ -113,7 +122,7 @@ def learn_motion(
 
 
 def exposure_step(step: NDArray[np.int16]) -> int:
-    """The part of a difference between two pictures that all cells share."""
+    """The median difference between two pictures: the part that a change of exposure causes."""
     sample = np.sort(step[::3, ::3], axis=None)
     return int(sample[sample.size // 2])
 

@@ -1,4 +1,4 @@
-"""How much each cell may show without a closer look, because earlier looks found nothing there."""
+"""Remembers for each cell how strong a signal proved harmless, so that it is ignored next time."""
 
 from typing import NamedTuple
 
@@ -6,33 +6,34 @@ import numpy as np
 from numpy.typing import NDArray
 
 FACTOR = 1.25
-"""The next gust may be so much stronger than the strongest one so far."""
+"""A cell tolerates this times its strongest harmless level: the next gust may be a bit stronger."""
 HALF_LIFE_US = 600_000_000
+"""The tolerance of each cell halves in this time."""
 _FADE_EVERY_US = 60_000_000
-"""Shorter steps would be lost in rounding."""
+"""The tolerance fades in steps of at least this time; smaller steps would be lost in rounding."""
 
 Levels = NDArray[np.uint8]
 
 
 class Tolerance(NamedTuple):
-    """The highest level of each cell that had no object; small, because it travels with tasks."""
+    """The highest level that each cell has had without an object; small, as tasks carry it."""
 
     cells: bytes = b""
-    """Empty: nothing is tolerated."""
+    """One byte for each cell; empty if nothing is tolerated."""
     faded_us: int = 0
 
     def is_exceeded(self, levels: Levels) -> NDArray[np.bool_]:
-        """For each cell."""
+        """A mask of the cells whose level is above what they tolerate."""
         return levels > (np.float32(FACTOR) * self._like(levels) if self.cells else 0)
 
     def raised(self, levels: Levels, at_us: int) -> Tolerance:
-        """With the levels of a picture in which nothing was found."""
+        """The tolerance, raised to the levels of a picture in which no object was found."""
         if not self.cells:
             return Tolerance(levels.tobytes(), at_us) if levels.any() else self
         return self._replace(cells=np.maximum(levels, self._like(levels)).tobytes())
 
     def faded(self, at_us: int, least: float) -> Tolerance:
-        """What is left at a time; nothing once no cell is above `least`."""
+        """The tolerance after it has faded until `at_us`; empty once no cell is above `least`."""
         if not self.cells or (elapsed_us := abs(at_us - self.faded_us)) < _FADE_EVERY_US:
             return self
         cells = np.frombuffer(self.cells, np.uint8) * 0.5 ** (elapsed_us / HALF_LIFE_US)

@@ -33,7 +33,8 @@ def assign_pairs(costs: NDArray[np.float64]) -> list[tuple[int, int]]:
 class _Matching:
     """The cheapest pairs of the rows that were added so far.
 
-    No cost is below the potentials of its row and its column together; that of a pair equals them.
+    Each row and column has a potential (a dual variable). No cost is below the sum of the
+    potentials of its row and column, and the cost of a chosen pair equals that sum.
     """
 
     def __init__(self, costs: list[list[float]], column_count: int) -> None:

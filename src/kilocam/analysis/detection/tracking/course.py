@@ -11,8 +11,12 @@ from kilocam.analysis.detection.appearance import EDGE_MARGIN, touches_edge
 from kilocam.core.types.geometry import Box
 
 MAX_FACTOR = 3.0
-SPEED_MEMORY_S, GROWTH_MEMORY_S = 0.15, 0.5
-"""A step of this length counts as much as all before it. Sizes jitter more than places."""
+SPEED_MEMORY_S = 0.15
+"""Smoothing of the velocity: a step of this duration counts as much as all earlier ones
+together."""
+GROWTH_MEMORY_S = 0.5
+"""Smoothing of the growth, as `SPEED_MEMORY_S`. It is longer, as sizes jitter more than
+positions."""
 
 
 class Step(NamedTuple):
@@ -24,19 +28,19 @@ class Step(NamedTuple):
 
 
 class Course(NamedTuple):
-    """The same for each second, at one moment."""
+    """An object's velocity in fractions of the picture, and its relative growth, per second."""
 
     across: float = 0.0
     down: float = 0.0
     growth: float = 0.0
 
     def step(self, seconds: float) -> Step:
-        """The step in the next seconds."""
+        """Predict how a box moves and grows in the given time."""
         factor = 1 / max(1 - self.growth * seconds, 1 / MAX_FACTOR)
         return Step(self.across * seconds * factor, self.down * seconds * factor, factor)
 
     def after(self, one: Box, other: Box, seconds: float, *, is_first: bool) -> Course:
-        """The course at the second of two boxes."""
+        """The updated course after the object has gone from box `one` to `other` in `seconds`."""
         expected = self.step(seconds)
         seen = step_between(one, other, expected.factor)
         speed_gain = 1.0 if is_first else seconds / (seconds + SPEED_MEMORY_S)
@@ -50,7 +54,10 @@ class Course(NamedTuple):
 
 
 def step_between(one: Box, other: Box, usual_factor: float = 1.0) -> Step:
-    """Measured at the sides that the picture's edge does not cut."""
+    """Measure the shift and growth between two boxes, by the sides that the edge does not cut.
+
+    `usual_factor` is the growth to assume if both axes are cut.
+    """
     cuts = [
         (
             min(one[axis], other[axis]) < EDGE_MARGIN,
@@ -70,7 +77,7 @@ def step_between(one: Box, other: Box, usual_factor: float = 1.0) -> Step:
 
 
 def moved_box(box: Box, step: Step) -> Box:
-    """The box after a step."""
+    """Shift and scale a box by a step."""
     x, y, w, h = box
     wider, higher = w * step.factor, h * step.factor
     return x + step.across + (w - wider) / 2, y + step.down + (h - higher) / 2, wider, higher

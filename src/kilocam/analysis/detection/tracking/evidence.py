@@ -1,7 +1,7 @@
-"""Adds up what speaks for a real object, over the pictures of a track. At 1 its event opens.
+"""Adds up the evidence that a track is a real object. When it reaches 1, the event opens.
 
 A detector gives posts and balloons scores of 0.6, and does so in each picture. So repetition counts
-little. What they do not do is to appear where the background shows nothing, and to travel.
+little. Unlike real objects, they neither appear where the background shows nothing, nor travel.
 """
 
 import math
@@ -14,8 +14,10 @@ from kilocam.core import Detection
 from kilocam.core.types.geometry import Box, covered_share, iou
 from kilocam.core.types.object_classes import KIND_OF, VEHICLE
 
-NO_SCORE, CLEAR_SCORE = 0.3, 0.7
-"""A picture counts 0 at the first score and 1 at the second, times the weight of its place."""
+NO_SCORE = 0.3
+"""A detection with this score adds no evidence."""
+CLEAR_SCORE = 0.7
+"""A detection with this score gives the full evidence of 1, times the weight of its place."""
 WEIGHTS = {
     Novelty.NEW: 1.0,
     Novelty.UNKNOWN: 0.9,
@@ -23,20 +25,32 @@ WEIGHTS = {
     Novelty.RESTLESS: 0.7,
     Novelty.SCENERY: 0.85,
 }
+"""The weight of a detection, by how its place compares with the background."""
 REPEAT_WEIGHT, MAX_REPEATED = 0.15, 0.25
 CLEAR_TRAVEL = 0.4
-"""In sizes of the object. The box of a thing that stands jumps by less."""
+"""The distance, in sizes of the object, that counts fully as travel. The box of something that
+stands still jitters by less."""
 TRAVEL_WEIGHT = 0.65
 MAX_JUMP_US = 700_000
 """Boxes that do not overlap show travel only if they follow each other within this time."""
-MIN_VOTES, MIN_VOTES_RARE, MIN_BEST_RARE = 2, 3, 0.45
-"""For a case that is not clear. A detector often gives a part of a walker a rarer class."""
+MIN_VOTES = 2
+"""Detections needed for an event, unless a single one of a person or vehicle is clear."""
+MIN_VOTES_RARE = 3
+"""Detections needed for an unclear object of another class. A detector often gives a part of a
+walker such a class."""
+MIN_BEST_RARE = 0.45
+"""The evidence that the best detection of such an object must give."""
 LAST_PICTURE_WEIGHT = 0.5
-"""For something new while only key frames are analysed: it may be gone by the next one."""
+"""Extra evidence for a new person or vehicle while only key frames are analysed. It may be gone by
+the next one."""
 MIN_GLARE_VOTES = 4
-"""Clear detections that show somebody under a flashing light, or behind a misted lens."""
-MAX_EDGE_GROWTH, MAX_NESTED_GROWTH, NESTED_SHARE = 1.5, 1.2, 0.95
-"""Of the area of a box at the edge; the second if it covers that share of the earlier box."""
+"""Clear detections needed for an event under a flashing light, or behind a misted lens."""
+MAX_EDGE_GROWTH = 1.5
+"""A box at the picture's edge whose area grows by more than this factor may be spreading light."""
+MAX_NESTED_GROWTH = 1.2
+"""Replaces `MAX_EDGE_GROWTH` if the new box contains the earlier one."""
+NESTED_SHARE = 0.95
+"""A box contains another if it covers more than this share of it."""
 _COMMON = ("person", VEHICLE)
 
 
@@ -52,11 +66,12 @@ class Evidence:
     """The largest distance from the first box, in sizes of the object."""
 
     votes: int = 0
-    """Detections from `THRESHOLD` on. A clear one counts twice if no other can follow soon."""
+    """Number of detections with at least `THRESHOLD`. A clear one counts twice if the next picture
+    is seconds away."""
     glare_votes: int = 0
 
     def is_enough(self, kind: str) -> bool:
-        """Whether an object of this kind is real."""
+        """Whether the evidence is enough to open an event for an object of this kind."""
         if self.glare_votes >= MIN_GLARE_VOTES:
             return True
         if self.best >= 1 - 1e-6 and (kind in _COMMON or self.votes >= MIN_VOTES):

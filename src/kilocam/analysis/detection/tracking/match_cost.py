@@ -1,4 +1,4 @@
-"""The costs of continuing a track with a detection. Below 0 it is possible; the lower, the better.
+"""The cost of continuing a track with a detection. Only costs below 0 match, and the lowest wins.
 
 Distances are in heights of the object, which takes the perspective out. A track may be one of a
 later window, so elapsed times can be negative.
@@ -31,58 +31,83 @@ MIN_OVERLAP_OTHER_KIND = 0.3
 STAYING_SCORE, STAYING_UNLIKENESS = 0.5, 1.0
 
 JITTER = 0.2
-"""Standard deviation of a person's position ..."""
-DRIFT_PER_S, UNKNOWN_SPEED = 0.35, 0.7
-"""... and its growth in a second, for a track with a velocity and for one without."""
+"""Standard deviation of a person's detected position, in heights of the person."""
+DRIFT_PER_S = 0.35
+"""Added to `JITTER` for each second since the last detection, if the track has a velocity."""
+UNKNOWN_SPEED = 0.7
+"""Replaces `DRIFT_PER_S` for a track with a single detection, and so without a velocity."""
 MAX_SPEED = 2.5
-"""The largest difference between a person's speed and the predicted one."""
+"""The most by which a person's speed may differ from the predicted one, in heights a second."""
 VELOCITY_S = 3.0
 """Time constant with which a velocity fades, because people turn and stop."""
 DEPTH_FACTOR = 2.0
-"""A camera looks down at a slant, so a step away from it is shorter in the picture."""
+"""Vertical drift is smaller by this factor: a camera looks down at a slant, so a step away from it
+is short in the picture."""
 SIZE_JITTER, SIZE_DRIFT_PER_S, MAX_SIZE_COST = 0.15, 0.04, 4.0
 APPEARANCE_WEIGHT = 6.0
 MIN_APPEARANCE_COST, MAX_APPEARANCE_COST = -2.0, 4.0
 CUT_WEIGHT = 0.5
-"""Size and appearance count less if the picture's edge cuts a box."""
-NEW_OBJECT_COST, NEW_AT_EDGE_COST = 9.0, 7.0
-"""Objects come into view at the picture's edge far more often than in its middle."""
+"""Weight of the costs of size and appearance if the picture's edge cuts a box."""
+NEW_OBJECT_COST = 9.0
+"""The cost of taking a detection for a new object; a match must cost less."""
+NEW_AT_EDGE_COST = 7.0
+"""Replaces `NEW_OBJECT_COST` near the picture's edge, where objects come into view far more
+often."""
 ENTERING_SPEED, MAX_ENTERING_S = 0.4, 2.0
 MISS_COST = 0.5
-"""For each second, up to `VELOCITY_S`, in which the detector ran and did not find the object."""
+"""Cost for each second, up to `VELOCITY_S`, in which the detector ran and missed the object."""
 USUAL_HEIGHT = 0.2
-"""As a share of the picture. The costs of a new object are those for people up to this size."""
+"""The height of a person, as a share of the picture, up to which the usual cost of a miss
+applies."""
 LEFT_COST = 4.0
-"""For a track that should have left the picture by now."""
+"""Added cost for a track whose predicted position is outside the picture."""
 OUT_US = 1_500_000
-"""Half of it is for a track that has been missing at the picture's edge for so long."""
-RETURN_COST, RETURN_US = 4.0, 6_000_000
-"""Replaces the cost of the motion for somebody who is found again at the same place."""
+"""A track that has been missing at the picture's edge for this long pays half of `LEFT_COST`."""
+RETURN_COST = 4.0
+"""Replaces a higher cost of motion for somebody who is found again at the same place."""
+RETURN_US = 6_000_000
+"""Somebody who was lost at the picture's edge counts as returning for this long."""
 HIDDEN_APPEARANCE = 0.65
-"""What hides a person is part of their appearance, so it may differ by this much."""
+"""The largest difference in appearance for a person who was lost away from the edge. It is wide,
+because whatever hid them was part of their last box."""
 MAX_BESIDE = 0.8
-"""Distance of two people who walk together."""
+"""The largest distance between two people who walk together, in heights of the taller one."""
 
 MIN_REACH = 0.5
-"""A person may be so far from the last box at once."""
+"""A person's box may jump by this distance, in heights, even if no time has passed."""
 
-THING_JITTER, THING_SIZE_JITTER = 0.12, 0.24
-"""Standard deviations of a thing's position, in its sizes, and of its size ..."""
-ALONG_DRIFT, SIDE_DRIFT, CUT_DRIFT = 0.25, 0.1, 0.5
-"""... how the first grows with each second and each size of its way ..."""
-UNKNOWN_THING_SPEED, UNKNOWN_GROWTH = 2.0, 0.4
-"""... and how both grow in the first second, if it has no course yet."""
-THING_MISS_COST, GLIMPSE_MISS_COST = 1.5, 4.5
-"""For each second in which the detector did not find it; the second if it was seen only once."""
+THING_JITTER = 0.12
+"""Standard deviation of the detected position of a vehicle or other thing, in its own sizes."""
+THING_SIZE_JITTER = 0.24
+"""Standard deviation of the logarithm of a thing's detected size."""
+ALONG_DRIFT = 0.25
+"""Added to `THING_JITTER` along a thing's course, for each second and each size that it travels."""
+SIDE_DRIFT = 0.1
+"""Added to `THING_JITTER` across a thing's course, for each second and each size that it
+travels."""
+CUT_DRIFT = 0.5
+"""Further drift along the course in the first second, if the picture's edge cuts the thing off."""
+UNKNOWN_THING_SPEED = 2.0
+"""Drift of the position in the first second, for a thing that was seen once and has no course."""
+UNKNOWN_GROWTH = 0.4
+"""Drift of the size in the first second, for a thing that was seen once and has no course."""
+THING_MISS_COST = 1.5
+"""Cost for each second in which the detector ran and missed a thing."""
+GLIMPSE_MISS_COST = 4.5
+"""Replaces `THING_MISS_COST` for a thing that was seen only once."""
 OVERLAP_COST = 2.5
-"""Divided by the overlap with the predicted box, it replaces a higher cost of the course."""
+"""A thing's cost of motion is at most this, divided by the overlap with its predicted box."""
 MAX_PARKED_GROWTH = 0.5
 _MATCH = -1000.0
-"""So that as many pairs as possible are made, and distances only choose among them."""
+"""The base cost of a match by a fixed rule. It is so low that as many pairs as possible are made,
+and overlaps only choose among them."""
 
 
 def overlap_cost(track: TrackedObject, found: Detection, least: float) -> float:
-    """By the overlap with the predicted box, unless a moving object was lost in between."""
+    """Match if the detection overlaps the track's predicted box by at least `least`.
+
+    A moving object that has been unseen for longer than `LOST_US` does not match.
+    """
     gap_us = abs(found.at_us - track.at_us)
     if not _is_same_kind(track, found) or (
         gap_us > LOST_US and not (track.still or track.is_at_rest)
@@ -93,14 +118,17 @@ def overlap_cost(track: TrackedObject, found: Detection, least: float) -> float:
 
 
 def resting_cost(track: TrackedObject, found: Detection) -> float:
-    """For a box that looks like the background: only an object that has stayed there has it."""
+    """Match a detection that looks like the background with a track that still stands there."""
     is_there = track.is_in_place or (track.is_adopted and track.still)
     overlap = iou(track.box, found.box) if is_there and _is_same_kind(track, found) else 0.0
     return _MATCH - overlap if overlap >= MIN_OVERLAP_RESTING else 0.0
 
 
 def staying_cost(track: TrackedObject, found: Detection) -> float:
-    """Somebody who rests becomes part of the background, and looks like it when leaning back."""
+    """Match a detection that looks like the background with a person who has rested there.
+
+    Somebody who rests becomes part of the background, and looks like it again after leaning back.
+    """
     if not (track.has_stayed(SETTLED_US) and _is_same_kind(track, found)):
         return 0.0
     shared = covered_share(track.box, found.box)
@@ -109,7 +137,7 @@ def staying_cost(track: TrackedObject, found: Detection) -> float:
 
 
 def in_place_cost(track: TrackedObject, found: Detection) -> float:
-    """Things and people that stand still are first matched by overlap alone."""
+    """Match things and people that stand still, by overlap alone."""
     if track.is_parked:
         return overlap_cost(track, found, MIN_OVERLAP_RESTING)
     has_stopped = track.kind in THING_KINDS and not track.is_driving
@@ -120,17 +148,23 @@ def in_place_cost(track: TrackedObject, found: Detection) -> float:
 
 
 def weak_cost(track: TrackedObject, found: Detection) -> float:
-    """For a low score. A parked thing takes no box of one that passes in front of it."""
+    """Match a detection with a low score, by a larger overlap.
+
+    A parked thing needs the largest, so that it takes no box of one that passes in front of it.
+    """
     return overlap_cost(track, found, MIN_OVERLAP_PARKED if track.is_parked else MIN_OVERLAP_WEAK)
 
 
 def trail_cost(track: TrackedObject, found: Detection) -> float:
-    """For regions of motion, which have been followed already."""
+    """Match an unknown thing with the track that follows the same trail of motion."""
     return _MATCH if found.label == UNKNOWN and found.track == track.trail else 0.0
 
 
 def other_kind_cost(track: TrackedObject, found: Detection) -> float:
-    """One picture can make a walker a dog. Such a box is a vote for the class of the track."""
+    """Match a detection of another kind by overlap, as when one picture makes a walker a dog.
+
+    Its label then counts as one vote for the class of the track.
+    """
     kinds = {track.kind, KIND_OF[found.label]}
     if len(kinds) < 2 or UNKNOWN in kinds or kinds == {VEHICLE, "person"} or track.is_parked:
         return 0.0
@@ -145,7 +179,10 @@ def other_kind_cost(track: TrackedObject, found: Detection) -> float:
 def hidden_cost(
     track: TrackedObject, found: Detection, seen: Mapping[str, TrackedObject], aspect: float
 ) -> float:
-    """Somebody who appears beside the person behind whom a track was lost has walked with them."""
+    """Match a track that was lost behind a person with somebody who appears beside that person.
+
+    `seen` are the tracks found in this picture, by event id.
+    """
     other = seen.get(track.hidden_by)
     if other is None or not _is_same_kind(track, found):
         return 0.0
@@ -161,10 +198,10 @@ def is_beside(one: Box, other: Box, aspect: float) -> bool:
 
 
 def walk_cost(track: TrackedObject, found: Detection, aspect: float) -> float:
-    """For people and animals: the negative log-likelihood ratio against a new object.
+    """The cost for people and animals: the negative log-likelihood ratio against a new object.
 
-    Its parts add up, so a similar appearance can make up for an unexpected turn, and the other way
-    round.
+    It is a sum over motion, size, appearance and misses. So a similar appearance can outweigh an
+    unexpected turn, and the other way round.
     """
     elapsed_us = abs(found.at_us - track.at_us)
     if not _is_same_kind(track, found) or (track.kind in THING_KINDS and not track.is_unnamed):
@@ -189,10 +226,10 @@ def walk_cost(track: TrackedObject, found: Detection, aspect: float) -> float:
 
 
 def thing_cost(track: TrackedObject, found: Detection, aspect: float) -> float:
-    """For vehicles and other things, as `walk_cost`.
+    """The cost for vehicles and other things, on the scale of `walk_cost`.
 
-    Many cars look alike and take the same way. So one that was missed must be where its course has
-    taken it: it does not wait for the next one.
+    Many cars look alike and take the same way. So a car that was missed matches only where its
+    course leads, and its track does not pass to the next car at the old place.
     """
     if track.kind not in THING_KINDS or not _is_same_kind(track, found):
         return 0.0
@@ -218,7 +255,10 @@ def thing_cost(track: TrackedObject, found: Detection, aspect: float) -> float:
 
 
 def _course_cost(track: TrackedObject, found: Detection, aspect: float) -> float:
-    """A vehicle changes its speed more than its direction."""
+    """The cost of a thing's deviation from its predicted position and size.
+
+    A deviation along the course costs less, because a vehicle changes speed more than direction.
+    """
     seconds = (found.at_us - track.at_us) / 1e6
     expected = track.course.step(seconds)
     seen, elapsed = step_between(track.box, found.box, expected.factor), abs(seconds)
@@ -242,7 +282,11 @@ def _course_cost(track: TrackedObject, found: Detection, aspect: float) -> float
 
 
 def _is_same_kind(track: TrackedObject, found: Detection) -> bool:
-    """A region of motion continues only the track of one, which the strong look may have named."""
+    """Whether a detection's kind may continue a track.
+
+    An unknown thing continues only a track of such detections, even if the second detector has
+    given that track a class.
+    """
     if found.label == UNKNOWN or track.is_unnamed:
         return found.label == UNKNOWN and track.is_unnamed
     return track.kind == KIND_OF[found.label]
@@ -269,7 +313,7 @@ def _motion_cost(track: TrackedObject, found: Detection, aspect: float) -> float
 
 
 def _return_cost(track: TrackedObject, found: Detection, aspect: float) -> float:
-    """Somebody who looks the same where the track ended has stood there, unless they hurried."""
+    """The cost if somebody who looks the same reappears where a slow track ended; else infinite."""
     if not (track.appearance and found.appearance and track.event_id):
         return math.inf
     is_hidden = not track.is_at_edge  # at the edge, the next person comes in
@@ -283,7 +327,11 @@ def _return_cost(track: TrackedObject, found: Detection, aspect: float) -> float
 
 
 def _miss_cost(track: TrackedObject, found: Detection) -> float:
-    """A picture has few places for a large person, so the next one is near the last by chance."""
+    """The cost of the time for which a track was missed.
+
+    It is higher for large people: few of them fit into a picture, so the next one is near the last
+    one's place by chance.
+    """
     few_places = 2 * math.log(max(1.0, found.box[3] / USUAL_HEIGHT))
     return (MISS_COST + few_places / VELOCITY_S) * min(track.missed_us / 1e6, VELOCITY_S)
 

@@ -16,26 +16,29 @@ from kilocam.core.types.geometry import Box, covered_share, distance_of_middles,
 MAX_TRAILS = 8
 MAX_GAP_US, MAX_SPARSE_GAP_US = 1_500_000, 4_500_000
 MAX_AREA = 0.4
-"""Share of the picture; what is larger is at the lens, or is light."""
+"""A region that covers a larger share of the picture is light or at the lens, and gets no trail."""
 MIN_FILLED_SHARE = 0.3
 MAX_AREA_RATIO = 2.5
 MAX_JUMP = 1.0
-"""Between two pictures, in sizes of the region."""
+"""The furthest that a region may move between two pictures, in its own sizes."""
 MIN_PICTURES, MIN_DURATION_US = 5, 800_000
-MIN_TRAVEL, MIN_DISTANCE = 1.0, 0.1
-"""In sizes of the region, and in heights of the picture."""
+MIN_TRAVEL = 1.0
+"""The distance that a region must travel to be a thing, in its own sizes."""
+MIN_DISTANCE = 0.1
+"""The distance that a region must also travel, in heights of the picture."""
 MIN_STRAIGHTNESS = 0.7
-"""The distance from the first place, as a share of the way."""
+"""A trail has turned back if its distance from the start is below this share of its path's
+length."""
 MAX_RESTARTS = 3
 MIN_SOLID_SHARE = 0.6
-"""Share of the pictures in which the region hides the ground."""
+"""A thing must hide the ground in this share of its pictures; light and shadow do not."""
 OBJECT_SHARE = 0.25
-"""A region belongs to an object with which it shares so much of the smaller box."""
+"""A region belongs to an object if their boxes share at least this much of the smaller one."""
 
 
 @dataclass(slots=True)
 class Trail:
-    """One region over time."""
+    """One region of motion, followed from picture to picture."""
 
     number: int
     """Unique among the trails of a camera."""
@@ -47,21 +50,23 @@ class Trail:
     solid_count: int = 0
     way: float = 0.0
     restart_count: int = 0
-    """How often it has turned back."""
+    """How often the region has turned back, which starts the measurement of its travel again."""
     has_travelled: bool = False
     has_object: bool = False
-    """It is an object with an event, or its shadow, even while the detector misses that."""
+    """The region belongs to an object with an event, or is its shadow. This stays true while the
+    detector misses that object."""
     lying_count: int = 0
-    """Pictures in which it was wider than high, less the others until it had travelled."""
+    """Number of pictures in which the region was wider than high. Until it has travelled, each
+    other picture subtracts one."""
 
     @property
     def is_steady(self) -> bool:
-        """Whether it has not flickered in place for long."""
+        """Whether the region has rarely turned back, unlike one that flickers in place."""
         return self.restart_count < MAX_RESTARTS
 
     @property
     def is_unknown_thing(self) -> bool:
-        """Whether it is a thing, and no object with a name."""
+        """Whether the region has travelled like an object, but belongs to no detected one."""
         return self.has_travelled and not self.has_object
 
     @property
@@ -93,7 +98,10 @@ class Trail:
 def follow_regions(
     trails: Sequence[Trail], objects: Sequence[Box], scene: Scene, at_us: int
 ) -> list[Trail]:
-    """Continue the trails with the regions of a picture; `objects` have events and move."""
+    """Continue the trails with a picture's regions of motion, and start new ones.
+
+    `objects` are the boxes of detected objects, whose motion is not an unknown thing.
+    """
     gap_us = MAX_SPARSE_GAP_US if scene.is_sparse else MAX_GAP_US
     waiting = [each for each in trails if 0 < at_us - each.at_us <= gap_us]
     seen: list[Trail] = []

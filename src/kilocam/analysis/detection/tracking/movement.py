@@ -18,23 +18,31 @@ from kilocam.analysis.detection.tracking.places import Novelty, Place, Scene
 from kilocam.core import Detection
 from kilocam.core.types.geometry import Box, covered_share, iou
 
-LEFT_OVERLAP, LEFT_TRAVEL = 0.6, 0.15
-"""A box has left its place if it overlaps it less, and has gone so many of its sizes."""
+LEFT_OVERLAP = 0.6
+"""A parked thing can have left only if its box overlaps its place less (intersection over
+union)."""
+LEFT_TRAVEL = 0.15
+"""To have left its place, a parked thing must also travel this far, in its own sizes."""
 NEW_TRAVEL = 0.2
-"""For a thing that is not part of the background, this distance alone is enough."""
+"""A thing that is not parked has moved once it travels this far, in its own sizes."""
 UPSET_TRAVEL = 0.6
-"""While something at the lens hides parts of all things, it takes this distance."""
+"""Replaces `LEFT_TRAVEL` after something has covered the lens, which hides parts of all things."""
 MAX_GROWTH = 1.35
-"""A parked thing sets off at its own size; a smaller box shows a part of it."""
+"""Two boxes have the same size if their sides differ by at most this factor. A parked thing sets
+off at its own size; a smaller box shows only a part of it."""
 OUTSIDE = 0.4
-"""A box with a smaller share in the place is no such part: the thing has turned."""
+"""A box of another size has left if it shares less than this with the place: the thing has
+turned."""
 IN_PLACE_OVERLAP = 0.85
-"""A box that overlaps its place more renews its picture, which so follows the light."""
+"""A detection that overlaps the place this much renews its stored picture, to follow the light."""
 MIN_AREA = 0.005
-"""Share of the picture; a smaller thing changes too few cells to tell that it is new."""
+"""A thing with a smaller share of the picture changes too few cells to tell whether it is new."""
 PASSING_US = 1_500_000
+"""A new thing that was seen for less than this time may just have been passing."""
 PARKED_US = 10_000_000
+"""A thing that was seen at one place for this long has stood there."""
 GONE_US = 6_000_000
+"""A thing has left once its place has certainly shown something else for this long."""
 
 
 @dataclass(slots=True)
@@ -47,17 +55,17 @@ class Movement:
     seen_us: int
     moved_us: int | None = None
     was_away: bool = False
-    """Its last box was not at its place."""
+    """The thing's last detection was away from its place."""
     is_usual: bool = False
-    """The background shows it, or cannot tell."""
+    """The background already shows the thing, or cannot tell whether it is new."""
     is_scenery: bool = False
-    """The background showed it when it was first found."""
+    """The background already showed the thing when it was first detected."""
     is_calm: bool = False
-    """Nothing differed or moved at its place when it was first found."""
+    """Nothing differed or moved at the thing's place when it was first detected."""
     has_stayed: bool = False
     """A later picture shows the same at its place, so the thing is not passing by."""
     gone_us: int | None = None
-    """Since when it has certainly not been at its place."""
+    """Since when the place has certainly shown something else; None if it does not."""
 
     @classmethod
     def begin(cls, found: Detection, scene: Scene | None, covers: Sequence[Box]) -> Movement:
@@ -80,7 +88,7 @@ class Movement:
         return movement
 
     def see(self, found: Detection, scene: Scene | None, covers: Sequence[Box]) -> None:
-        """Continue with another detection."""
+        """Update place and time of movement with another detection; `covers` may hide the thing."""
         if scene and self.is_usual and not self.has_stood and scene.motion.is_settled:
             self.is_usual = not _is_plainly_new(found.box, scene, covers)  # it was too small
         is_next = scene is None or scene.is_sparse or found.at_us - self.seen_us <= MAX_JUMP_US
@@ -106,7 +114,10 @@ class Movement:
 
     @property
     def has_stood(self) -> bool:
-        """Whether it was seen at its place for long. A distant car seems to stand for seconds."""
+        """Whether the thing was seen at its place for `PARKED_US`.
+
+        A shorter time proves nothing, because a distant car seems to stand for seconds.
+        """
         return self.seen_us - self.since_us >= PARKED_US
 
     @property
@@ -132,7 +143,10 @@ class Movement:
         )
 
     def _check_arrival(self, found: Detection, scene: Scene, covers: Sequence[Box]) -> None:
-        """A thing that was not found on its way has come if its calm place shows something new."""
+        """Count a thing as moved if it stands where the background certainly shows something else.
+
+        This finds arrivals whose way the detector has missed.
+        """
         usual = scene.usual_place(found.box)
         if usual is not None and not scene.is_moving(found.box):
             change = scene.compare(usual, covers)
@@ -141,16 +155,16 @@ class Movement:
 
     @property
     def is_new(self) -> bool:
-        """Whether the background shows something else at its place."""
+        """Whether the thing is new: the background shows something else at its place."""
         return bool(self.place.cells) and not self.is_usual
 
     def may_be_passing(self, seen_us: int) -> bool:
-        """Whether a thing that was last seen at a time is new, and may have moved unnoticed."""
+        """Whether the thing is new and was seen only briefly, so that it may have driven past."""
         is_brief = seen_us - self.since_us < PASSING_US and not self.has_stayed
         return self.moved_us is None and not self.is_usual and is_brief
 
     def has_left(self, seen_us: int, at_us: int, scene: Scene, covers: Sequence[Box]) -> bool:
-        """Judge a picture in which the thing is not found; it was last seen at `seen_us`."""
+        """Whether the thing has left, by a picture without it; it was last seen at `seen_us`."""
         change = scene.compare(self.place, covers)
         self.has_stayed |= not change.differs
         is_stirring = not scene.is_sparse and scene.is_moving(self.place.box)
@@ -174,7 +188,7 @@ def _is_plainly_new(box: Box, scene: Scene, covers: Sequence[Box]) -> bool:
 
 
 def _is_same_size(one: Box, other: Box) -> bool:
-    """A side that the picture's edge cuts has any length."""
+    """Whether two boxes have about the same width and height; sides cut by the edge are ignored."""
     return all(
         max(one[side], other[side]) <= MAX_GROWTH * min(one[side], other[side])
         or any(

@@ -1,4 +1,4 @@
-"""Tells a new object from a part of another one, from somebody who was hidden, and from glare."""
+"""Decides whether a new track is a new object, a duplicate, somebody who was hidden, or glare."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -14,20 +14,20 @@ from kilocam.core.types.geometry import covered_share, distance_of_middles, iou
 from kilocam.core.types.object_classes import KIND_OF, THING_KINDS, UNKNOWN
 
 SAME_BOX = 0.7
-"""Boxes that overlap so much show one thing, whatever their labels."""
+"""Boxes that overlap more (intersection over union) show one thing, whatever their labels."""
 SHARED_BOX = 0.4
-"""A new box that shares this much of the smaller one with a better box may show the same object."""
+"""A new box may be a duplicate of a better one if they share more than this of the smaller box."""
 SEPARATE_US = 1_000_000
-"""Such a box must last so long."""
+"""A track that may be a duplicate must last this long to count as an object of its own."""
 CROWDED_SHARE = 0.3
-"""People whose boxes share so much of the smaller one often get one box together."""
+"""People whose boxes share more than this of the smaller one are often detected as one."""
 GROUP_REACH = 1.5
-"""In heights of a person."""
+"""Somebody who steps out of a group may be a person lost within this distance, in body heights."""
 
 
 @dataclass(frozen=True, slots=True)
 class DetectedPicture:
-    """The picture that is being processed."""
+    """The detections and the scene of the picture that the tracker is processing."""
 
     found: Sequence[Detection]
     with_event: Sequence[Detection]
@@ -37,14 +37,14 @@ class DetectedPicture:
 
 
 def is_thing(found: Detection) -> bool:
-    """Whether it can be parked."""
+    """Whether a detection is of a kind that can be parked, such as a vehicle."""
     return KIND_OF[found.label] in THING_KINDS
 
 
 def find_crowded(
     tracks: Sequence[TrackedObject], found: Sequence[Detection], at_us: int
 ) -> list[Detection]:
-    """The boxes in which two people are expected."""
+    """The detections that overlap the predicted boxes of two or more tracked people."""
     people = (t for t in tracks if t.kind == "person" and t.event_id and at_us - t.at_us < LOST_US)
     boxes = [track.predicted(at_us) for track in people]
     return [e for e in found if sum(covered_share(e.box, b) > CROWDED_SHARE for b in boxes) > 1]
@@ -53,14 +53,17 @@ def find_crowded(
 def find_predecessor(
     tracks: Sequence[TrackedObject], new: TrackedObject, picture: DetectedPicture
 ) -> TrackedObject | None:
-    """The track that has followed the object of a new one so far, if any."""
+    """Find an older track that followed the same object as `new`, which then takes its event."""
     unnamed = (each for each in tracks if new.may_replace(each))
     beside = (each for each in tracks if _has_lost_its_person(each, new, picture.aspect))
     return next(chain(unnamed, beside, _hidden_in_group(tracks, new, picture)), None)
 
 
 def _has_lost_its_person(old: TrackedObject, new: TrackedObject, aspect: float) -> bool:
-    """Whether a track kept a part of a person, or their post, while a new one began beside it."""
+    """Whether an old track lost its person just as a new track began beside it.
+
+    That happens when the old one held on to a part of the person, or to a post that hid them.
+    """
     return (
         bool(old.event_id and old.missed_us and not old.has_left)
         and old.kind == new.kind == "person"
@@ -70,7 +73,11 @@ def _has_lost_its_person(old: TrackedObject, new: TrackedObject, aspect: float) 
 
 
 def is_glare(found: Detection, picture: DetectedPicture) -> bool:
-    """A vehicle brings its own light, and may be in one key frame only."""
+    """Whether a detection may be a flash, or something on the lens.
+
+    Unknown things are exempt. So are vehicles if only key frames are analysed: they bring their own
+    light, and may be in one picture only.
+    """
     is_exempt = found.label == UNKNOWN or (picture.is_sparse and is_thing(found))
     return picture.scene is not None and not is_exempt and picture.scene.is_glare(found.box)
 
@@ -78,7 +85,7 @@ def is_glare(found: Detection, picture: DetectedPicture) -> bool:
 def _hidden_in_group(
     tracks: Sequence[TrackedObject], new: TrackedObject, picture: DetectedPicture
 ) -> list[TrackedObject]:
-    """Who may be the person that steps out of a group: those lost in it, the nearest first."""
+    """The tracks lost in the group from which a new person steps out, the nearest first."""
     people = (each.box for each in picture.with_event if each.label == "person" == new.kind)
     if all(covered_share(new.box, box) <= CROWDED_SHARE for box in people):
         return []

@@ -3,8 +3,8 @@
 It assigns boxes by the Hungarian method, with two score thresholds, after SORT (Bewley et al. 2016)
 and ByteTrack (Zhang et al. 2022); `match_cost.py` has the costs. A track gets an event when its
 evidence is enough (`evidence.py`). It also adopts the events that other analyses have seen: those
-before a restart, those of later windows and those of the strong look. The result depends only on
-its input. A tracker is small and is passed from analysis to analysis.
+before a restart, those of later windows and those of the second detector. The result depends only
+on its input. A tracker is small and is passed from analysis to analysis.
 """
 
 from collections.abc import Callable, Iterable, Sequence
@@ -56,19 +56,24 @@ from kilocam.events.kinds.analysed_pictures import JudgedBox, Verdict
 from kilocam.events.kinds.analysis_results import Contribution
 
 MOVED_OVERLAP = 0.7
-"""Boxes of a still object overlap more, even if the detector draws them differently."""
+"""An object has moved if its first and last box in a window overlap less than this (intersection
+over union). The boxes of a still object jitter, but overlap more."""
 STILL_REPORT_US = 30_000_000
 """Interval between the contributions of a still object."""
 MAX_TRACKS = 64
 PRESENT_US = 1_000_000
-"""An object explains the motion at its place for so long after its last detection."""
+"""For this long after its last detection, an object explains the motion at its place."""
 BUSY_COUNT = 3
+"""With this number of moving objects, the detector runs on every analysed picture."""
 SOON_US = 500_000
+"""How far ahead an object's way is predicted, to see whether it is fast or near a counting line."""
 SCENERY_SCORE = 0.75
-"""From this score on, a person who looks like the background starts a track: one who sits still."""
+"""A person or animal that looks like the background starts a track only from this score on. It may
+be somebody who sits still."""
 
 Cost = Callable[[TrackedObject, Detection], float]
-"""Below 0 if the detection may continue the track; the lower, the better."""
+"""Gives the cost of continuing a track with a detection: only costs below 0 match, the lowest
+best."""
 
 
 @dataclass(slots=True)
@@ -80,7 +85,7 @@ class Tracker:
 
     key: CameraKey
     kind: str = ""
-    """Kind in the event ids (`event_id`)."""
+    """Goes into the event ids (`event_id`), so that a back-fill's ids differ from the live ones."""
     confident_score: float = 1.0
     """One detection with this score opens an event, whatever its other evidence."""
     window_us: int = 0
@@ -89,7 +94,7 @@ class Tracker:
     tracks: list[TrackedObject] = field(default_factory=list)
     fixtures: list[Fixture] = field(default_factory=list)
     trails: list[Trail] = field(default_factory=list)
-    """The regions of motion, which `object_search.py` follows."""
+    """The regions of motion followed over time; `object_search.py` updates them."""
 
     def begin_window(self, window_us: int) -> None:
         """Start a window; the following detections are its contribution."""
@@ -145,16 +150,20 @@ class Tracker:
         return [self._judge(e, owners.get(id(e)), novelty[id(e)], picture) for e in found]
 
     def update_unchanged(self, at_us: int, scene: Scene) -> None:
-        """Process a picture without motion, on which the detector did not run.
+        """Process a picture on which the detector did not run.
 
-        It is the usual scene again after a car has passed that one key frame showed.
+        It can still show that a thing has gone, such as a passing car that only one key frame
+        showed.
         """
         self._age(at_us, scene)
         for track in filter(_may_have_gone, self.tracks):
             track.judge_movement(at_us, scene, ())
 
     def needs_picture(self, *, detection: bool) -> bool:
-        """Whether a picture without motion matters; `detection`: the detector would run on it."""
+        """Whether a key frame is needed even without motion, to follow objects at rest.
+
+        `detection` says that the detector would run on it.
+        """
         resting = (track for track in self.tracks if track.event_id and track.is_at_rest)
         return any(detection or _may_have_gone(track) for track in resting if not track.has_left)
 
@@ -175,11 +184,11 @@ class Tracker:
         )
 
     def moving_boxes(self, at_us: int) -> list[Box]:
-        """Where the objects should be that have an event, move and were just seen."""
+        """The predicted boxes of the moving objects that have an event and were just seen."""
         return [track.predicted(at_us) for track in self._moving(at_us)]
 
     def is_urgent(self, at_us: int, lines: Sequence[Segment]) -> bool:
-        """Whether a moving object will soon have left its place, or be at a counting line."""
+        """Whether within `SOON_US` a moving object will be clear of its box, or at a line."""
         ways = [(t.predicted(at_us), t.predicted(at_us + SOON_US)) for t in self._moving(at_us)]
         return any(
             not iou(now, soon) or any(overlaps(e, enclosing_box((now, soon))) for e in lines)
@@ -203,15 +212,15 @@ class Tracker:
         )
 
     def has_visitor(self, at_us: int) -> bool:
-        """Whether an object is on its way, or has just appeared."""
+        """Whether an object is moving, or has just appeared."""
         return self.is_undecided(at_us) or bool(self._moving(at_us))
 
     def has_steady_trail(self, at_us: int) -> bool:
-        """Whether a region of motion is on its way."""
+        """Whether the picture at this time has a region of motion that does more than flicker."""
         return any(each.at_us == at_us and each.is_steady for each in self.trails)
 
     def named_boxes(self, at_us: int) -> list[Box]:
-        """Where the objects should be that a detector has found lately, except parked ones."""
+        """The predicted boxes of the objects that were detected lately, except parked ones."""
         return [
             track.predicted(at_us)
             for track in self.tracks
@@ -222,7 +231,7 @@ class Tracker:
 
     @property
     def is_empty(self) -> bool:
-        """Whether a new tracker would do as well."""
+        """Whether the tracker holds no state, so that it need not be saved."""
         return not (self.tracks or self.trails or self.fixtures or self.opened)
 
     @property
@@ -241,7 +250,7 @@ class Tracker:
         return any(iou(each[0].box, each[-1].box) < MOVED_OVERLAP for each in sightings)
 
     def _is_held(self, found: Detection) -> bool:
-        """Whether a box touches a person of a moment ago, whom this picture may have missed."""
+        """Whether a guessed car touches a person just seen, and so is probably their phone."""
         return any(
             track.kind == "person"
             and abs(found.at_us - track.at_us) <= MATCH_HORIZON_US
@@ -269,9 +278,10 @@ class Tracker:
     def _continue_tracks(
         self, found: Sequence[Detection], scenery: list[Detection], at_us: int, aspect: float
     ) -> tuple[list[Detection], list[Detection]]:
-        """Give detections to tracks, the safest matches first.
+        """Continue tracks with detections, the safest matches first.
 
-        Returns those that are left: of new objects, and of the scenery.
+        Returns the unmatched detections in two lists: possible new objects, and those that look
+        like the background.
         """
         new = [each for each in found if each.score >= THRESHOLD and each not in scenery]
         weak = [each for each in found if each.score < THRESHOLD and each not in scenery]
@@ -361,5 +371,8 @@ def _may_have_gone(track: TrackedObject) -> bool:
 
 
 def _may_continue(id_: str, window_us: int) -> bool:
-    """Whether a window may add to an event: the store looks for no earlier part of it."""
+    """Whether a window is not too early to add to an event.
+
+    The store searches for an event's parts only from `MAX_BEFORE_ID_US` before the time in its id.
+    """
     return (parse_timed_id(id_) or 0) - window_us <= MAX_BEFORE_ID_US

@@ -31,38 +31,54 @@ from kilocam.core.types.geometry import Box
 SAME_PATTERN = 0.7
 """From this correlation on, two pictures show the same thing at a place."""
 SAME_LEVEL = 3.0
-"""So they do if their cells differ by fewer grey levels on average, whatever their pattern."""
+"""Two pictures also show the same thing at a place if its cells differ by fewer grey levels than
+this on average, whatever their pattern."""
 SAME_LIGHT = 8.0
-"""Largest median difference of the cells around a place while the light stays the same."""
-DARK_LEVEL, DARK_CONTRAST = 40.0, 4.0
-"""With a lower mean and a lower standard deviation, a place is too dark to show what is there."""
+"""The light is unchanged if the cells around a place differ by at most this median of grey
+levels."""
+DARK_LEVEL = 40.0
+"""A place is too dark to judge if its mean is below this and its contrast below `DARK_CONTRAST`."""
+DARK_CONTRAST = 4.0
+"""The standard deviation in grey levels below which a dark place shows nothing."""
 MAX_STEP = 4.0
-"""Steps between neighbouring cells count up to this, so that the edge of a shadow counts little."""
+"""Differences between neighbouring cells are capped at this, so that a shadow's edge counts
+little."""
 MARGIN_CELLS = 3
 MIN_VISIBLE_SHARE = 0.4
-"""Of a place's cells; if people hide more, it is not judged."""
+"""A place is compared only if other objects leave more than this share of its cells visible."""
 GROUND_PATTERN = 0.5
-"""From this correlation of the steps between cells on, the ground is visible in other light."""
-FLASH_FACTOR, FLASH_LEVELS, MIN_SURROUNDINGS = 1.5, 4.0, WIDTH * HEIGHT // 4
-"""A flash changes the cells around a box by more than exposure does; fewer cells are not judged."""
+"""If the differences between neighbouring cells correlate this well in two pictures, both show the
+same ground in different light."""
+FLASH_FACTOR = 1.5
+"""A flash makes the cells around a box brighter by more than this factor plus `FLASH_LEVELS`. A
+change of exposure does less."""
+FLASH_LEVELS = 4.0
+MIN_SURROUNDINGS = WIDTH * HEIGHT // 4
+"""With fewer cells outside a box, no flash is looked for."""
 BLURRED_SHARE = 0.3
-"""Of a thing's contrast; the steepest step of a sharp outline is larger."""
-MIN_CHANGED_SHARE, MIN_MOVING_SHARE, MAX_RESTLESS_SHARE = 0.15, 0.05, 0.5
-"""Of the cells under a box."""
+"""An object is out of focus if the steepest step of its outline is below this share of its contrast
+with the background."""
+MIN_CHANGED_SHARE = 0.15
+"""A box has changed if at least this share of its cells differs from the background."""
+MIN_MOVING_SHARE = 0.05
+"""Something moves in a box if at least this share of its cells does."""
+MAX_RESTLESS_SHARE = 0.5
+"""A box lies at a restless place, such as a bush, if a larger share of its cells is restless."""
 
 
 class Novelty(Enum):
     """How a place compares with what is usually there."""
 
     SCENERY = auto()
-    """It looks as it always does."""
+    """The place looks like the background."""
     CHANGED = auto()
-    """It differs, but nothing moves there now."""
+    """The place differs from the background, but nothing moves there now."""
     RESTLESS = auto()
-    """It moves, as it always does."""
+    """Something moves at a place where something usually does, such as leaves."""
     NEW = auto()
+    """Something moves at a place that is usually still."""
     UNKNOWN = auto()
-    """There is no background to compare it with."""
+    """There is no usable background to compare the place with."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,7 +95,7 @@ class Scene:
 
     grey: Grey
     background: Background | None
-    """The usual scene before it; None if there is none yet."""
+    """The camera's background before this picture; None if there is none yet."""
     motion: PictureMotion
     aspect: float
     """Width by height of the picture."""
@@ -91,11 +107,11 @@ class Scene:
         return background_picture(self.background) if self.background else None
 
     def place(self, box: Box) -> Place:
-        """The place of a box in this picture."""
+        """Copy the cells in and around a box from this picture."""
         return Place(box, self.grey[_around(box)].tobytes())
 
     def usual_place(self, box: Box) -> Place | None:
-        """The place of a box in the background."""
+        """Copy the cells in and around a box from the background; None if there is none."""
         return None if self._usual is None else Place(box, self._usual[_around(box)].tobytes())
 
     def novelty(self, box: Box) -> Novelty:
@@ -162,12 +178,13 @@ class Scene:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PlaceChange:
-    """The result of a comparison."""
+    """The result of comparing a place between two pictures."""
 
     differs: bool
     """The place shows another pattern."""
     is_certain: bool
-    """The light does not explain it: the surroundings are the same, and neither picture is dark."""
+    """Light cannot explain the difference: the surroundings are the same, and neither picture is
+    dark."""
 
 
 def _around(box: Box) -> tuple[slice, slice]:
@@ -192,7 +209,7 @@ def _shows_ground(before: Cells, now: Cells, cells: Mask) -> bool:
 
 
 def neighbour_steps(picture: Cells, cells: Mask) -> Cells:
-    """The differences between neighbours among some cells."""
+    """The brightness differences between all neighbouring pairs of the selected cells."""
     down = np.diff(picture, axis=0)[cells[1:] & cells[:-1]]
     across = np.diff(picture, axis=1)[cells[:, 1:] & cells[:, :-1]]
     return np.concatenate((down, across))
@@ -204,7 +221,7 @@ def _steps(picture: Cells, cells: Mask) -> Cells:
 
 
 def _correlation(one: Cells, other: Cells) -> float:
-    """Without its sign, because dark paint can be bright in infra-red light."""
+    """The correlation of two sets of cells without its sign: infra-red can invert paint."""
     return abs(correlation(one, other)) if one.size else 0.0
 
 

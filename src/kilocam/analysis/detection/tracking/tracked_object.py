@@ -27,38 +27,53 @@ from kilocam.core.types.object_classes import (
 from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 
 CONFIDENT_SCORE = 0.5
-"""From this score on, a detection's hue counts."""
+"""Only detections with at least this score count towards `MIN_COLOUR_SIGHTINGS`."""
 PARKED_SCORE = 0.6
-"""A thing that has not moved needs this for an event; furniture gets less."""
+"""The score that a thing needs for an event if it has never moved. Misnamed furniture gets less."""
 MATCH_HORIZON_US = 3_000_000
-"""After a longer time, boxes are not compared by their overlap along the velocity."""
+"""A track's box is predicted from its velocity for at most this time, except for driving
+vehicles."""
 DOUBTFUL_US = 2_500_000
-"""A track without an event waits so long for more evidence."""
+"""A track without an event ends this long after its last detection."""
 LOST_US = 4_000_000
+"""A moving object with an event, but no known appearance, is lost after this time unseen."""
 REJOIN_US = 12_000_000
-"""A moving object with a known appearance can be found again for so long."""
-HIDDEN_US, HIDDEN_SHARE = 30_000_000, 0.4
-"""A person is kept for so long behind another one who covers this share of their box."""
+"""A moving object with a known appearance can be found again for this long."""
+HIDDEN_US = 30_000_000
+"""A person who is hidden behind another one keeps the track for up to this time."""
+HIDDEN_SHARE = 0.4
+"""One object hides another if their boxes share at least this much of the smaller one."""
 SETTLED_US = 3_000_000
-"""Somebody who has been at one place for so long may look like the background."""
-STAY_US, COVERED_US = 8_000_000, 60_000_000
-"""After a stay of the first time, a person is kept for the second while others cover the place."""
+"""Somebody who has been at one place for this long may have become part of the background."""
+STAY_US = 8_000_000
+"""A person who has been at about one place for this long is expected to remain there."""
+COVERED_US = 60_000_000
+"""A person who has remained for `STAY_US` keeps the track for up to this time while others hide the
+place."""
 LOST_STILL_US = 60_000_000
-"""Detectors often miss a parked car in several pictures."""
+"""A parked thing is lost after this time unseen. Detectors often miss one in several pictures."""
 UNCHANGED_US = 600_000_000
-"""An object that stands still is kept for so long without a detection, if its place is the same."""
+"""An object at rest is kept for this long without a detection while its place looks the same."""
 STILL_US = 10_000_000
+"""An object counts as still after this time at one place."""
 STILL_OVERLAP = 0.6
+"""An object has not left its place while its box overlaps the first box there at least this much
+(intersection over union)."""
 SAME_THING = 0.4
-"""Share of the smaller of an object's box and a region of motion that lies in the other one."""
+"""Two tracks follow the same object if their boxes share at least this much of the smaller one."""
 POSITION_GAIN, VELOCITY_GAIN = 0.8, 0.5
-APPEARANCE_GAIN, SETTLED_APPEARANCE_GAIN = 0.3, 0.1
-"""A vehicle shows other sides as it passes. The clothes of a person stay."""
+"""How far each detection corrects the predicted position and velocity (alpha and beta)."""
+APPEARANCE_GAIN = 0.3
+"""Weight of each new detection in a track's appearance. Vehicles show other sides as they pass."""
+SETTLED_APPEARANCE_GAIN = 0.1
+"""For people and animals the weight falls to this, because clothes and fur stay the same."""
 CROWDED_POSITION, CROWDED_VELOCITY, CROWDED_APPEARANCE = 0.5, 0.3, 0.2
-"""Factors of the gains for a box that may show two people, or the other one."""
+"""Factors that lower the gains for a box that may show two people, or the wrong one."""
 CROWDED_QUALITY = 0.5
-HEIGHT_MEMORY_US, MIN_GROWN_FACTOR = 3_000_000, 0.6
-"""Time constant of a person's usual height, and the least quality that a higher box keeps."""
+HEIGHT_MEMORY_US = 3_000_000
+"""Time constant of the average that gives a person's usual height."""
+MIN_GROWN_FACTOR = 0.6
+"""The lowest factor on the picture quality of a box that is higher than usual."""
 MIN_COLOUR_SIGHTINGS = 2
 """Confident detections that must show a hue before the object gets it. A single one may show the
 background, or half of the box something else."""
@@ -73,27 +88,32 @@ class TrackedObject:
     at_us: int
     first_us: int
     anchor: Box
+    """The box at which the object came to its present place, at `anchor_us`; `still` counts from
+    it."""
     anchor_us: int
     evidence: Evidence
     course: Course = field(default_factory=Course)
     hits: int = 1
     usual_height: float = 0.0
-    """Of its recent boxes; 0 before the second one."""
+    """Average height of the object's recent boxes; 0 before the second one."""
     appearance: bytes = b""
     missed_us: int = 0
     """Time from its last detection to the last picture in which it was not found."""
     stay: TimedBox | None = None
-    """Its first box at about its present place; unlike `anchor`, it lets a person bend and turn."""
+    """The object's first box at roughly its present place. Unlike `anchor`, it is kept when a
+    person bends or turns."""
     covered_us: int = 0
-    """The last picture in which it was missed, but may have been at its place."""
+    """Time of the last picture in which the object was missed, but may have been hidden at its
+    place."""
     is_crowded: bool = False
-    """Another person was expected in its last box."""
+    """The object's last box also overlapped the predicted box of another person."""
     hidden_by: str = ""
-    """The event of the person behind whom it was lost, as happens to those who walk together."""
+    """Event id of the person behind whom this one was lost, as when two walk together; else
+    empty."""
     hidden_us: int = 0
-    """When that object was last seen."""
+    """When the person of `hidden_by` was last seen."""
     is_adopted: bool = False
-    """It is known only from another analysis, whose window may be a later one."""
+    """The object is known only from another analysis, whose window may be a later one."""
     event_id: str = ""
     opened_us: int = 0
     """Start of the window that opened its event."""
@@ -109,19 +129,19 @@ class TrackedObject:
     sightings: list[TimedBox] = field(default_factory=list)
     """Detections in the current window."""
     movement: Movement | None = None
-    """Only of things, which can be parked."""
+    """Whether and when a vehicle or other thing has moved; None for people and animals."""
     last_found: Detection | None = None
     """Its detection in the picture that is being processed, until `judge_movement`."""
     place: Place | None = None
-    """The picture at its last detection."""
+    """The cells in and around the object's box at its last detection."""
     is_in_place: bool = False
-    """The picture that is being processed shows the same there."""
+    """The present picture still shows the same at `place`."""
     is_unnamed: bool = False
-    """Its last box is a region of motion."""
+    """The object's last box came from a region of motion, not from the detector."""
     trail: int = 0
-    """The number of that region's trail."""
+    """The number of the motion trail that gave an unnamed object its last box."""
     is_named: bool = False
-    """A detector has seen one of its labels, and not only something that looks alike."""
+    """The detector has really recognised the object at least once, not just guessed it."""
     has_left: bool = False
     """The picture showed that it is gone; the track ends with the window."""
 
@@ -142,7 +162,7 @@ class TrackedObject:
 
     @classmethod
     def adopt(cls, known: Contribution, at_us: int) -> TrackedObject:
-        """The track of an event that another analysis saw, as it was nearest to a time."""
+        """Make a track of an event from another analysis, at its box nearest to `at_us`."""
         nearest, *others = sorted(known.boxes, key=lambda each: abs(each.at_us - at_us))
         near = [each for each in others if abs(each.at_us - nearest.at_us) <= MATCH_HORIZON_US]
         track = cls(
@@ -202,13 +222,16 @@ class TrackedObject:
         )
 
     def has_stayed(self, duration_us: int) -> bool:
-        """Whether a person or animal with an event was at about one place for so long."""
+        """Whether this is a person or animal with an event, in place for `duration_us`."""
         is_long = self.stay is not None and self.at_us - self.stay.at_us >= duration_us
         return is_long and bool(self.event_id) and self.kind not in (*THING_KINDS, UNKNOWN)
 
     @property
     def is_at_rest(self) -> bool:
-        """Whether it is reported as still: a thing is, except for a while after it has moved."""
+        """Whether the object is reported as still.
+
+        A vehicle or other thing is, unless it has moved within `STILL_US`. Others must be `still`.
+        """
         if self.movement is None:
             return self.still
         moved_us = self.movement.moved_us
@@ -226,12 +249,12 @@ class TrackedObject:
 
     @property
     def is_in_background(self) -> bool:
-        """Whether it is a thing that was there all along, so more pictures would tell nothing."""
+        """Whether this is a thing that was there all along, and needs no further pictures."""
         return self.movement is not None and self.movement.is_calm and self.is_at_rest
 
     @property
     def is_parked(self) -> bool:
-        """Whether it has also stood for a while. A thing that was just found may be on its way."""
+        """Whether this is a thing at rest that has stood for a while; a new one may be passing."""
         return self.is_resting_thing and (self.at_us - self.first_us >= PASSING_US or self.still)
 
     @property
@@ -242,13 +265,16 @@ class TrackedObject:
 
     @property
     def deserves_event(self) -> bool:
-        """Whether the object is real. A parked thing cannot show that by travelling."""
+        """Whether the object is certain enough for an event.
+
+        A parked thing cannot gain evidence by travelling, so its score alone decides.
+        """
         if self.movement and self.is_at_rest and self.is_named and not self.movement.is_new:
             return self.sightings[-1].score >= PARKED_SCORE
         return self.kind == UNKNOWN or self.evidence.is_enough(self.kind)
 
     def may_replace(self, other: TrackedObject) -> bool:
-        """Whether the other track is the event of this object, from before it had a name."""
+        """Whether `other` followed this object as an unknown thing, and can hand over its event."""
         return (
             other.is_unnamed
             and self.kind != UNKNOWN
@@ -259,7 +285,7 @@ class TrackedObject:
         )
 
     def is_doubtful_twin(self, other: TrackedObject) -> bool:
-        """Whether it has no event, and shows the object of another analysis's track."""
+        """Whether this track has no event yet, and follows the same object as `other`."""
         is_same_kind = self.kind == other.kind and not self.event_id
         return is_same_kind and covered_share(other.predicted(self.at_us), self.box) >= SAME_THING
 
@@ -277,7 +303,10 @@ class TrackedObject:
         self.kind = kind_of_label(self.label)
 
     def check_place(self, scene: Scene | None) -> None:
-        """Find out whether the picture shows the same as at the last detection."""
+        """Set `is_in_place`: whether the picture shows the same as at the last detection.
+
+        A parked car whose track was dragged away by a passing one gets its place back.
+        """
         if scene is None or self.place is None or not self.event_id:
             self.is_in_place = False
             return
@@ -299,7 +328,10 @@ class TrackedObject:
         return moved_box(self.box, self.course.step(elapsed))
 
     def lost(self, at_us: int) -> bool:
-        """Whether its last detection is too long ago, however many pictures were analysed since."""
+        """Whether the track ends because its last detection is too long ago.
+
+        The limit is a time that depends on the object's state, not a number of pictures.
+        """
         unseen_us = at_us - self.at_us
         if not self.event_id:
             return unseen_us > DOUBTFUL_US
@@ -337,7 +369,7 @@ class TrackedObject:
         self.last_found = original
 
     def miss(self, at_us: int, seen: Mapping[str, TrackedObject]) -> None:
-        """Note a picture without it; `seen` are the tracks that it shows, by event."""
+        """Record a picture without this object; `seen` are the tracks found in it, by event id."""
         if not self.missed_us and self.event_id and self.kind not in THING_KINDS:
             box = self.predicted(at_us)
             near = (e for e in seen.values() if covered_share(e.box, box) >= HIDDEN_SHARE)
@@ -359,7 +391,10 @@ class TrackedObject:
         self.hits += 1
 
     def _doubt_growth(self, found: Detection) -> Detection:
-        """A box that is suddenly higher, or crowded, often holds two people: no better picture."""
+        """Lower the picture quality of a box that is crowded, or higher than usual.
+
+        Such a box often holds two people, and must not become the event's best picture.
+        """
         usual, height = self.usual_height or self.box[3], found.box[3]
         gain = min(1.0, abs(found.at_us - self.at_us) / HEIGHT_MEMORY_US)
         self.usual_height = usual + gain * (height - usual)

@@ -35,21 +35,23 @@ SMALL_INPUT_PIXELS, LARGE_INPUT_PIXELS = 384 * 224, 512 * 288
 LARGE_PICTURE_PIXELS = 2560 * 1440
 """Pictures of this size and more get the large input; they cost far more to decode anyway."""
 VOTE_OVERLAP = 0.6
-"""Several cells find each object. Its box is the weighted mean of those that overlap so much."""
+"""The network finds each object several times. Its final box is the weighted mean of the boxes that
+overlap the best one at least this much (intersection over union)."""
 CAR_LOOKALIKES = frozenset({"cell phone", "remote", "parking meter"})
-"""COCO has hardly any cars from above, so its detectors take them for these."""
+"""Classes that detectors give to cars seen from above, of which COCO has hardly any."""
 MAX_ASPECT = 4.0
-"""Wider and higher pictures are squeezed to this."""
+"""Pictures whose longer side is more than this times the shorter one are squeezed to this ratio."""
 MAX_SESSIONS = 6
-"""An accelerator compiles a session for each input size; the one unused for longest is closed.
-On the CPU, one session takes all sizes."""
+"""The most ONNX sessions kept; the one unused for longest is closed. An accelerator needs one for
+each input size. On the CPU, one session takes all sizes."""
 _NANO_PIXELS = 416 * 416
-"""A network that was exported for more pixels gets inputs that are larger by the same factor."""
+"""Input pixels of YOLOX-Nano. A network exported for more gets inputs larger by the same factor."""
 _STEP = STRIDES[-1]
 _PADDING = 114
-"""The grey with which the makers fill the input."""
+"""The grey level with which YOLOX's makers fill the input around a picture."""
 _BOX_COLUMNS = 5
-"""Middle and size of the box, and the score for any object."""
+"""Output columns before the class scores: the box's centre and size, and the score for any
+object."""
 
 
 class YoloxDetector:
@@ -100,7 +102,7 @@ class YoloxDetector:
         ]
 
     def detect_with_guesses(self, pixels: Pixels, aspect: float, at_us: int) -> list[Detection]:
-        """The same, followed by what may be cars from above (`Detection.is_guess`)."""
+        """Like `detect`, followed by objects that may be cars from above (`Detection.is_guess`)."""
         if self._fixed is not None:  # a picture that is too large for it loses every second pixel
             step = math.ceil(max(pixels.shape[0] / self.height, pixels.shape[1] / self.width))
             pixels = pixels[::step, ::step]
@@ -125,7 +127,7 @@ class YoloxDetector:
         ] + [replace(each, is_guess=True) for each in guesses]
 
     def _run(self, pixels: Pixels) -> list[Floats]:
-        """The heads, each columns x rows of cells x cells in a row."""
+        """Run the network; returns an array of outputs x rows x columns for each stride."""
         rows, columns, _ = pixels.shape
         if self._fixed is None:
             width, height = (_STEP * math.ceil(side / _STEP) for side in (columns, rows))
