@@ -14,6 +14,7 @@ PARTITIONS = 64
 SUBPARTITIONS = 256
 """Many analysts lease quarters of partitions. These have the numbers 256 to 511."""
 _ID = re.compile(r"[a-z0-9][a-z0-9_-]{0,62}")
+_CACHED_HASHES = 16_384
 
 
 class EventSource(StrEnum):
@@ -72,7 +73,7 @@ class CameraKey(NamedTuple):
         return f"{self.tenant}/{self.camera}"
 
 
-@lru_cache(16_384)
+@lru_cache(_CACHED_HASHES)
 def _hash(key: CameraKey) -> int:
     return int.from_bytes(blake3(str(key).encode()).digest(8), "big")
 

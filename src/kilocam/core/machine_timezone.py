@@ -61,13 +61,17 @@ def _name_of(file: Path) -> str:
 
 def _files() -> Iterator[tuple[str, Path]]:
     """Files of the zone database; of several names for one zone the principal one comes first."""
-    rows = (line for line in read_zone_table("zone1970.tab") if line[:1] not in ("#", ""))
-    principal = {row.split("\t")[2] for row in rows}
+    principal = _principal_names()
     for name in sorted(available_timezones(), key=lambda name: (name not in principal, name)):
         for folder in TZPATH:
             if (file := Path(folder, name)).is_file():
                 yield name, file
                 break
+
+
+def _principal_names() -> set[str]:
+    rows = (line for line in read_zone_table("zone1970.tab") if line[:1] not in ("#", ""))
+    return {row.split("\t")[2] for row in rows}
 
 
 def read_zone_table(name: str) -> list[str]:

@@ -24,6 +24,9 @@ from kilocam.core.network.certificates import (
 )
 from kilocam.core.settings.http import HttpSettings, split_address
 
+_CHECK_EVERY_S = 5.0
+_HANDSHAKE_S = 10.0
+
 _log = logging.getLogger(__name__)
 
 
@@ -62,7 +65,7 @@ class HttpsListener:
         try:
             while True:
                 await self.refresh()
-                await asyncio.sleep(5.0)
+                await asyncio.sleep(_CHECK_EVERY_S)
         finally:
             self._protocol = None
             self._close()
@@ -105,7 +108,7 @@ class HttpsListener:
                 protocol,
                 *split_address(port.listen),
                 ssl=port.context,
-                ssl_handshake_timeout=10.0,
+                ssl_handshake_timeout=_HANDSHAKE_S,
                 reuse_port=self._shares_port,
             )
         except OSError as error:

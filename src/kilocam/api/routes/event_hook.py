@@ -26,6 +26,7 @@ from kilocam.fleet.event_addresses import EventAddressStore
 MAX_AT_ONCE = 10
 _CHALLENGE = {"WWW-Authenticate": 'Basic realm="Kilocam event address"'}
 """Many devices send their password only after it (RFC 7617 section 2)."""
+_EVENTS_PER_S = 0.5
 
 
 class EventHookRoutes(RouteSet):
@@ -43,7 +44,7 @@ class EventHookRoutes(RouteSet):
         self._add_event = catalogue["add_event"]
         self._identity = identity
         self._requests = limit
-        self._events = RateLimit(per_s=0.5, burst=MAX_AT_ONCE)
+        self._events = RateLimit(per_s=_EVENTS_PER_S, burst=MAX_AT_ONCE)
         self._events.share(peers, "event-addresses")
 
     @classmethod

@@ -13,6 +13,8 @@ from starlette.types import Scope
 from kilocam.api.proxies import BASE_PATH, INGRESS_PATH
 from kilocam.fleet.access import Problem
 
+_CACHE_FOREVER = "public, max-age=31536000, immutable"
+
 
 class _Assets(StaticFiles):
     """Files of the page; their names contain a hash of their content."""
@@ -20,7 +22,7 @@ class _Assets(StaticFiles):
     @override
     async def get_response(self, path: str, scope: Scope) -> Response:
         response = await super().get_response(path, scope)
-        response.headers["Cache-Control"] = "public, max-age=31536000, immutable"
+        response.headers["Cache-Control"] = _CACHE_FOREVER
         response.headers["Service-Worker-Allowed"] = "/"
         return response
 

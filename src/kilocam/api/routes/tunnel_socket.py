@@ -26,6 +26,7 @@ from kilocam.sites.calls.admission import CALLER_HEADER, CentralCaller, check_pa
 from kilocam.sites.tunnel import MAX_STREAMS
 
 _DROPPED_HEADERS = frozenset({b"authorization", b"cookie", CALLER_HEADER.encode()})
+_MAX_HEAD_BYTES = 4 << 20
 
 
 class _TunnelGate:
@@ -70,7 +71,7 @@ async def serve_tunnel_socket(
         ws_max_size=64 << 10,
         ws_per_message_deflate=False,
         ws_ping_interval=None,
-        h11_max_incomplete_event_size=4 << 20,
+        h11_max_incomplete_event_size=_MAX_HEAD_BYTES,
     )
     config.load()
     state = ServerState()

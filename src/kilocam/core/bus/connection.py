@@ -34,6 +34,12 @@ _CONFLICT_RETRY_S = 10.0
 _MOMENT_S = 5.0
 """A lost connection is logged only after it has been away for this long."""
 _UNSUBSCRIBE_S = 0.5
+_PREPARE_S = 20.0
+"""Time limit for creating or checking the streams on a new connection."""
+_FIRST_RETRY_S, _LONGEST_RETRY_S = 0.2, 2.0
+_CLOSE_S = 1.0
+_PENDING_BYTES = 8 << 20
+"""The client library buffers this much before a publish waits for the socket."""
 
 _log = logging.getLogger(__name__)
 
@@ -142,10 +148,8 @@ class BusConnection:
                 _raise_if_cancelled()
                 self._note(error)
                 failures += 1
-                conflict = isinstance(error, BusConflict)
-                await asyncio.sleep(
-                    _CONFLICT_RETRY_S if conflict else backoff(failures, first=0.2, longest=2.0)
-                )
+                wait_s = backoff(failures, _FIRST_RETRY_S, _LONGEST_RETRY_S)
+                await asyncio.sleep(_CONFLICT_RETRY_S if isinstance(error, BusConflict) else wait_s)
                 continue
             except Exception as error:
                 self._note(
@@ -187,7 +191,7 @@ class BusConnection:
         try:
             async with asyncio.timeout(_CONNECT_S):
                 await self._connect(client, session)
-            async with asyncio.timeout(20.0):
+            async with asyncio.timeout(_PREPARE_S):
                 with map_nats_errors(self.target.redacted_url):
                     await self._prepare(session)
         except BaseException as error:
@@ -221,7 +225,7 @@ class BusConnection:
                 max_reconnect_attempts=1,
                 reconnect_time_wait=0,
                 connect_timeout=_CONNECT_ONE_S if "," in target.url else _CONNECT_S,
-                pending_size=8 << 20,
+                pending_size=_PENDING_BYTES,
                 flush_timeout=_PONG_WITHIN_S,
                 closed_cb=closed,
                 error_cb=problem,
@@ -265,7 +269,7 @@ async def abort_connection(client: Client) -> None:
     # close() would write them, and uvloop's RuntimeError would take the place of a cancellation.
     client._pending, client._pending_data_size = [], 0
     with suppress(OSError, nats.errors.Error, TimeoutError):
-        async with asyncio.timeout(1.0):
+        async with asyncio.timeout(_CLOSE_S):
             await client.close()
 
 

@@ -22,6 +22,7 @@ REPLICAS = 3
 """Copies of each stream in a cluster. The stream works while two of them are available."""
 _API_S = 5.0
 _MIB = 1 << 20
+_UNLIMITED = -1
 
 _log = logging.getLogger(__name__)
 
@@ -48,7 +49,7 @@ class StreamSpec:
             storage=StorageType.FILE,
             discard=DiscardPolicy.NEW if self.key_value else DiscardPolicy.OLD,
             max_age=self.max_age_s,
-            max_msgs_per_subject=1 if self.key_value else -1,
+            max_msgs_per_subject=1 if self.key_value else _UNLIMITED,
             max_bytes=self.max_bytes,
             duplicate_window=DUPLICATES_S,
             allow_direct=True,

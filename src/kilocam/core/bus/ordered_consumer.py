@@ -25,6 +25,8 @@ from kilocam.core.bus.pull_consumer import (
 
 _UNREAD_S = 5.0
 _SHORT_REPLY_TOKENS = 9
+_FORGOTTEN_AFTER_S = 30.0
+"""The server deletes a consumer that has had no pull request for this long."""
 
 _log = logging.getLogger(__name__)
 
@@ -120,19 +122,21 @@ class OrderedConsumer:
                     self._stream,
                 )
             after = None
-        last_only = self._first is StartFrom.LAST_OF_EACH
-        policy = DeliverPolicy.LAST_PER_SUBJECT if last_only else DeliverPolicy.ALL
         config = ConsumerConfig(
-            deliver_policy=DeliverPolicy.BY_START_SEQUENCE if after else policy,
+            deliver_policy=DeliverPolicy.BY_START_SEQUENCE if after else self._first_policy(),
             opt_start_seq=after.sequence + 1 if after else None,
             ack_policy=AckPolicy.NONE,
             filter_subject=self._subject,
-            inactive_threshold=30.0,
+            inactive_threshold=_FORGOTTEN_AFTER_S,
             mem_storage=True,
             num_replicas=1,
             max_deliver=1,
         )
         return config, after or StreamPosition(epoch, 0)
+
+    def _first_policy(self) -> DeliverPolicy:
+        last_only = self._first is StartFrom.LAST_OF_EACH
+        return DeliverPolicy.LAST_PER_SUBJECT if last_only else DeliverPolicy.ALL
 
 
 def _metadata(msg: Msg) -> Iterator[int]:

@@ -67,10 +67,7 @@ async def bootstrap(url: str, secrets: DatabaseSecrets, shard: str = HOME) -> No
         with suppress(pg.InvalidSchemaNameError, pg.SyntaxOrAccessError):  # it has none yet
             check_shard_name(shard, await connection.fetchval(_SQL["shard_name"]))
         try:
-            await connection.execute("select pg_advisory_lock($1)", _LOCK)
-            await _make_roles(connection, secrets)
-            await _make_schema(connection, database_name(url))
-            await _make_extensions(connection)
+            await _prepare(connection, secrets, database_name(url))
         except pg.InsufficientPrivilegeError as error:
             raise DatabaseAccessDenied(
                 f"the login of database {where} may not prepare it ({error.message}): "
@@ -151,6 +148,15 @@ async def _check_replication(url: str, connection: asyncpg.Connection[Any]) -> N
             "set `synchronous_mode: true` in Patroni, or `synchronous_standby_names`",
             redact_url(url),
         )
+
+
+async def _prepare(
+    connection: asyncpg.Connection[Any], secrets: DatabaseSecrets, database: str
+) -> None:
+    await connection.execute("select pg_advisory_lock($1)", _LOCK)
+    await _make_roles(connection, secrets)
+    await _make_schema(connection, database)
+    await _make_extensions(connection)
 
 
 async def connect_or_create(url: str) -> asyncpg.Connection[Any]:

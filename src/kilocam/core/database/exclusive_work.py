@@ -14,6 +14,7 @@ from kilocam.core.database.transaction import map_driver_errors
 
 _SILENCE = "15s"
 """The server ends the session of a holder that is silent. A holder notices its own loss sooner."""
+_LIMITS = PoolLimits(statement_s=5.0)
 
 _log = logging.getLogger(__name__)
 
@@ -66,7 +67,7 @@ async def _hold(
     every_s: float,
     retry: RetryDelay,
 ) -> None:
-    connection = await connect(url, "kilocam-lock", PoolLimits(statement_s=5.0))
+    connection = await connect(url, "kilocam-lock", _LIMITS)
     working: asyncio.Task[None] | None = None
     try:
         with map_driver_errors(redact_url(url)):

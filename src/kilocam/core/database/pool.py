@@ -36,6 +36,9 @@ _KEEP_IDLE_S = 20.0
 """Each connection is a process of some megabytes in the server, and a burst opens many."""
 _PROMPT_CONNECTIONS = 2
 """So many are opened without a wait."""
+_ROLLBACK_S = 1.0
+_PROBE_EVERY_S = 0.5
+"""Interval between attempts to connect while the database is unavailable."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -125,7 +128,7 @@ class Pool:
                 self._problem = ""
             except DatabaseError as error:
                 self._problem = str(error)
-                await asyncio.sleep(0.5)
+                await asyncio.sleep(_PROBE_EVERY_S)
 
     @asynccontextmanager
     async def _connection(self) -> AsyncIterator[asyncpg.Connection[Any]]:
@@ -235,7 +238,7 @@ class Pool:
                     other.terminate()
             return
         try:
-            async with asyncio.timeout(1.0):
+            async with asyncio.timeout(_ROLLBACK_S):
                 await connection.execute("rollback")
         except (*CONNECTION_ERRORS, asyncpg.PostgresError):
             _cut(connection)
@@ -286,6 +289,11 @@ async def _leave(_connection: asyncpg.Connection[Any]) -> None:
 
 async def prepare_connection(connection: asyncpg.Connection[Any], *, limits: PoolLimits) -> None:
     """Set session limits; convert times to microseconds since 1970 UTC, and JSON to values."""
+    await _set_limits(connection, limits)
+    await _set_codecs(connection)
+
+
+async def _set_limits(connection: asyncpg.Connection[Any], limits: PoolLimits) -> None:
     await connection.execute(
         f"set statement_timeout = {int(limits.statement_s * 1000)};"
         f"set lock_timeout = {int(limits.statement_s * 1000)};"
@@ -296,6 +304,9 @@ async def prepare_connection(connection: asyncpg.Connection[Any], *, limits: Poo
     # ignores the setting; an old pgvector refuses it.
     with suppress(asyncpg.PostgresError):
         await connection.execute("set hnsw.iterative_scan = 'strict_order'")
+
+
+async def _set_codecs(connection: asyncpg.Connection[Any]) -> None:
     await connection.set_type_codec(
         "timestamptz",
         schema="pg_catalog",

@@ -14,6 +14,7 @@ from kilocam.core.database.transaction import map_driver_errors
 from kilocam.core.units import format_size
 
 _SQL = load_queries("kilocam.core.database")
+_ANSWER_S = 10.0
 
 
 def shard_problem(state: ShardState) -> str:
@@ -30,7 +31,7 @@ async def check_replica(shard: Shard, secrets: DatabaseSecrets) -> None:
     """Raise `DatabaseError` unless `read_url` is a standby of this shard."""
     url, where = with_login(shard.read_url, APP, secrets.password(APP)), redact_url(shard.read_url)
     with map_driver_errors(where):
-        async with asyncio.timeout(10.0):
+        async with asyncio.timeout(_ANSWER_S):
             connection: asyncpg.Connection[Any] = await asyncpg.connect(url)
             try:
                 position = await connection.fetchval(_SQL["replayed_position"], shard.name)

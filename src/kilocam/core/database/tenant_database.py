@@ -45,6 +45,7 @@ _SQL = load_queries("kilocam.core.database")
 _PLACEMENT_CACHE_US = 10_000_000
 """Placements are read again after 10 s, so an erased tenant is refused after that time."""
 _FENCE_WAIT_S = 5.0
+_FENCE_POLL_S = 0.05
 _MAX_CACHED = 10_000
 _BLOCK = 64
 _VALID_S = 900
@@ -315,7 +316,7 @@ class TenantDatabase(DatabaseLogin):
         if placement == refused:
             if time.monotonic() - since > _FENCE_WAIT_S:
                 raise TenantUnavailable(explain_misplacement(tenant, placement))
-            await asyncio.sleep(0.05)
+            await asyncio.sleep(_FENCE_POLL_S)
         return placement
 
     @asynccontextmanager

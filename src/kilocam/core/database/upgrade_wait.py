@@ -21,6 +21,7 @@ from kilocam.core.database.pool import Pool
 
 _SQL = load_queries("kilocam.core.database")
 _WAIT_US = 10_000_000
+_POLL_S = 0.1
 _FENCE_MIGRATION = 6
 _NOT_OF_THE_SCHEMA = (
     DatabaseUnavailable, StatementTimeout, DatabaseConflict, NoPartition, UnknownTenant,
@@ -65,7 +66,7 @@ class UpgradeWait:
                 self._until_us = now_us + _WAIT_US
             if now_us >= self._until_us:
                 return False
-            await asyncio.sleep(0.1)
+            await asyncio.sleep(_POLL_S)
         self._is_current = True
         return True
 

@@ -10,6 +10,8 @@ from kilocam.core.llm.dialect import has_reasoned, message_content
 from kilocam.core.llm.markup import extract_answer
 
 _MAX_DEPTH = 16
+_LENGTH_FINISHES = ("length", "max_tokens", "model_length")
+"""The reasons that servers give for an answer that was cut off."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -30,7 +32,7 @@ class Completion:
     @property
     def is_truncated(self) -> bool:
         """Whether the answer reached its maximum length."""
-        return self.finish in ("length", "max_tokens", "model_length")
+        return self.finish in _LENGTH_FINISHES
 
     @property
     def is_declined(self) -> bool:

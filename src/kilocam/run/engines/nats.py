@@ -44,6 +44,11 @@ _STORE_BYTES = 4 << 30
 _MEMORY_BYTES = 256 << 20
 _FEW_CORES = 2
 """With so few, one thread of the server suffices, and saves the search for work by the others."""
+_MAX_LINE_BYTES = 65_536
+"""The server's first line, `INFO`, must fit."""
+_HEALTH_S = 1.0
+_HEALTHY = 200
+"""The status code of a server whose streams all work."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -162,7 +167,9 @@ jetstream {{
             NotServing: it refuses writes, and its disk is full.
             NeedsRestart: it refuses writes, and its disk has space again.
         """
-        reader, writer = await asyncio.open_connection("127.0.0.1", self.access.port, limit=65_536)
+        reader, writer = await asyncio.open_connection(
+            "127.0.0.1", self.access.port, limit=_MAX_LINE_BYTES
+        )
         try:
             problem = await self._ask_health(reader, writer)
         finally:
@@ -197,7 +204,7 @@ jetstream {{
             if line.startswith(b"PONG"):
                 # A server that waits for its disk would not get better by a restart.
                 with suppress(TimeoutError):
-                    async with asyncio.timeout(1.0):
+                    async with asyncio.timeout(_HEALTH_S):
                         return await _read_health(reader, await reader.readline())
                 return None
             if line.startswith(b"MSG "):
@@ -211,7 +218,7 @@ async def _read_health(reader: asyncio.StreamReader, head: bytes) -> str:
     """The problem in the answer after a line `MSG subject id length`; empty if there is none."""
     try:
         answer = json.loads(await reader.readexactly(int(head.split()[-1])))["data"]
-        if answer["status_code"] == 200:
+        if answer["status_code"] == _HEALTHY:
             return ""
         return str(answer.get("error") or answer["status"])
     except (ValueError, KeyError, TypeError, IndexError, asyncio.IncompleteReadError) as error:

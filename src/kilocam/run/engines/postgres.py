@@ -62,6 +62,7 @@ _ACCESS = """\
 local all all scram-sha-256
 local replication all scram-sha-256
 """
+_ORPHAN_POLL_S = 0.05
 
 
 class EmbeddedPostgres:
@@ -370,11 +371,10 @@ class EmbeddedPostgres:
         for signal_number in (signal.SIGINT, signal.SIGKILL):
             orphans = _processes_in(self.cluster)
             for pid in orphans:
-                with suppress(ProcessLookupError):
-                    os.kill(pid, signal_number)
+                _send_signal(pid, signal_number)
             deadline = time.monotonic() + _ORPHAN_S
             while orphans and time.monotonic() < deadline:
-                time.sleep(0.05)
+                time.sleep(_ORPHAN_POLL_S)
                 orphans = _processes_in(self.cluster)
             if not orphans:
                 return
@@ -433,6 +433,11 @@ def _processes_in(directory: Path) -> set[int]:
 
 def _sleeps(stat_file: Path) -> bool:
     return read_text_or_empty(stat_file).rpartition(") ")[2].startswith("S")
+
+
+def _send_signal(pid: int, number: signal.Signals) -> None:
+    with suppress(ProcessLookupError):
+        os.kill(pid, number)
 
 
 def _last_error(finished: subprocess.CompletedProcess[str]) -> str:

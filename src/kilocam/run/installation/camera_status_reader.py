@@ -19,6 +19,7 @@ _Statuses = dict[CameraKey, ReportedCameraStatus]
 _FIELDS = frozenset(field.name for field in fields(ReportedCameraStatus))
 _MAX_AGE_S = 30
 """Recorders write every 2 s; an older file belongs to one that is dead or cannot write."""
+_GRAPH_TIMEOUT_S = 2.0
 
 
 class CameraStatusReader:
@@ -101,7 +102,7 @@ def _unknown(figures: _Statuses, reason: str) -> _Statuses:
 def _read_graph(name: str) -> str:
     """Read from the abstract Unix socket `name`."""
     with socket.socket(socket.AF_UNIX) as connection:
-        connection.settimeout(2.0)
+        connection.settimeout(_GRAPH_TIMEOUT_S)
         connection.connect(f"\0{name}")
         return connection.makefile(encoding="utf-8").read()
 

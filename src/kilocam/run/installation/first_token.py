@@ -15,6 +15,8 @@ from kilocam.fleet import FleetConflict, FleetError, KeyUse, Role, TokenStore
 from kilocam.fleet.tokens import token_text
 from kilocam.run.installation.installation import Installation
 
+_RETRY_S = 2.0
+
 _log = logging.getLogger(__name__)
 
 
@@ -51,7 +53,7 @@ async def copy_first_token(installation: Installation, tokens: TokenStore) -> No
         except OSError as error:
             _log.warning("%s: %s; commands on this machine need --token", file, error.strerror)
             return
-        await asyncio.sleep(2.0)
+        await asyncio.sleep(_RETRY_S)
 
 
 async def _shared_token(installation: Installation, tokens: TokenStore) -> str | None:

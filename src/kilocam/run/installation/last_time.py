@@ -22,6 +22,8 @@ _TOLERANCE_US = 10 * SECOND_US
 _STORE_EVERY_S = 10.0
 _MAX_UPTIME_US = MINUTE_US
 """Of a longer uptime only this counts: the data may come from another machine."""
+_LAST_STORE_S = 2.0
+"""Time limit for storing the time once more at a stop."""
 _log = logging.getLogger(__name__)
 
 
@@ -77,7 +79,7 @@ async def store_time_regularly(file: Path) -> None:
         await retry.repeat(store, every_s=_STORE_EVERY_S)
     finally:
         with suppress(OSError):  # a timeout is one, too
-            async with asyncio.timeout(2.0):
+            async with asyncio.timeout(_LAST_STORE_S):
                 await store()
 
 

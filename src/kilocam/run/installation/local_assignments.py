@@ -8,7 +8,7 @@ supervisor then starts it. No camera changes its recorder while they run.
 """
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain
 
@@ -41,11 +41,7 @@ class LocalAssignments:
         Raises:
             ConfigError: a file is damaged.
         """
-        merged: dict[CameraKey, AssignedCamera] = {}
-        for camera in chain(*self._read_files().values()):
-            if camera.key not in merged or not camera.paused:
-                merged[camera.key] = camera
-        return list(merged.values())
+        return _each_once(chain(*self._read_files().values()))
 
     def write(self, cameras: Sequence[AssignedCamera], *, rebalance: bool = False) -> None:
         """Replace the cameras; each stays with its recorder, and a new one gets the emptiest.
@@ -116,6 +112,15 @@ class LocalAssignments:
     def _read_files(self) -> dict[str, list[AssignedCamera]]:
         files = sorted(self._data.assignments.glob("recorder-*.json"))
         return {file.stem: read_assignment(file, self._cipher) for file in files}
+
+
+def _each_once(cameras: Iterable[AssignedCamera]) -> list[AssignedCamera]:
+    """Of several entries for one camera, one that is not paused wins."""
+    merged: dict[CameraKey, AssignedCamera] = {}
+    for camera in cameras:
+        if camera.key not in merged or not camera.paused:
+            merged[camera.key] = camera
+    return list(merged.values())
 
 
 def recorded_elsewhere(camera: AssignedCamera) -> AssignedCamera:

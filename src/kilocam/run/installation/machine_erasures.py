@@ -14,6 +14,7 @@ from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installati
 
 _LIMITS = PoolLimits(connections=1)
 _MARKER_EVERY_S = 1.0
+_CATCH_UP_S = 2.0
 
 
 def repetition_marker(data: DataDir) -> Path:
@@ -55,7 +56,7 @@ async def catch_up_with_erasures(installation: Installation) -> None:
         with suppress(DatabaseError, OSError):
             async with (
                 _connected_copy(installation, records=False) as copy,
-                asyncio.timeout(2.0),
+                asyncio.timeout(_CATCH_UP_S),
             ):
                 await copy.refresh()
 

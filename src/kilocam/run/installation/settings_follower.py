@@ -16,6 +16,7 @@ from kilocam.run.supervisor.status import without_secrets
 from kilocam.run.supervisor.supervisor import Supervisor
 
 _EVERY_S = 1.0
+_TASK = "applying the settings of the web UI"
 _log = logging.getLogger(__name__)
 
 
@@ -27,7 +28,7 @@ async def follow_settings(
     """Work until cancelled."""
     stored, checked = installation.stored_settings, SealedValues()
     left_out = LastingFailure(TASK_FAILING, "machines", "reading the settings", after_s=0)
-    retry = RetryDelay(_log, "applying the settings of the web UI", first_s=_EVERY_S, longest_s=10)
+    retry = RetryDelay(_log, _TASK, first_s=_EVERY_S, longest_s=10)
 
     async def run_with(settings: Settings) -> str | None:
         stages = await asyncio.to_thread(stages_of, replace(installation, settings=settings))

@@ -28,6 +28,8 @@ from kilocam.run.installation.local_machine import footage_address
 from kilocam.run.installation.site_uploads import upload_receiver
 from kilocam.run.supervisor.role_process import RoleProcess
 
+_MAP_EVERY_S = 0.5
+
 _log = logging.getLogger(__name__)
 
 
@@ -66,7 +68,7 @@ async def _serve(child: RoleProcess, installation: Installation) -> None:
         address = await _listen(child, installation, server)
         child.report(f"serving footage at {address}", ready=True)
         retry = RetryDelay(_log, "reading the map of footage", first_s=1.0, longest_s=10.0)
-        await retry.repeat(lambda: asyncio.to_thread(builder.refresh), every_s=0.5)
+        await retry.repeat(lambda: asyncio.to_thread(builder.refresh), every_s=_MAP_EVERY_S)
 
 
 async def _answer_import(host: ImportHost, frame: Frame) -> Frame:

@@ -26,6 +26,7 @@ from kilocam.run.supervisor.status import read_readiness
 
 _POLL_S = 0.2
 """The server notices a stop within this time."""
+_PROMETHEUS_TEXT = "text/plain; version=0.0.4; charset=utf-8"
 _log = logging.getLogger(__name__)
 
 
@@ -86,7 +87,7 @@ class _Handler(BaseHTTPRequestHandler):
         status, text = self.server.answer(self.path)
         body = text.encode()
         self.send_response_only(status)
-        self.send_header("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
+        self.send_header("Content-Type", _PROMETHEUS_TEXT)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         if self.command != "HEAD":

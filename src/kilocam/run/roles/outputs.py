@@ -17,6 +17,8 @@ from kilocam.recording.log import Archive
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.run.supervisor.role_process import RoleProcess
 
+_REPORT_EVERY_S = 1.0
+
 
 async def main(child: RoleProcess) -> None:
     """Send events until the process must stop."""
@@ -114,4 +116,4 @@ async def _report(child: RoleProcess, outputs: list[Delivery], clock: Clock) -> 
             behind_s=round(max((_behind_s(each, clock) for each in outputs), default=0.0), 1),
             dead_letters=letters,
         )
-        await asyncio.sleep(1.0)
+        await asyncio.sleep(_REPORT_EVERY_S)

@@ -23,6 +23,8 @@ from kilocam.run.installation.installation import Installation
 from kilocam.run.supervisor.role_process import RoleProcess, freeze_garbage_collector
 
 _Port = RestreamPort | RestreamUdpPorts
+_REFRESH_EVERY_S = 5.0
+_LIMITS = PoolLimits(connections=3)
 
 
 async def main(child: RoleProcess) -> None:
@@ -31,9 +33,7 @@ async def main(child: RoleProcess) -> None:
     data, settings = installation.data, installation.settings
     async with AsyncExitStack() as stack:
         database = await stack.enter_async_context(
-            TenantDatabase(
-                installation.shards, installation.database_secrets, limits=PoolLimits(connections=3)
-            )
+            TenantDatabase(installation.shards, installation.database_secrets, limits=_LIMITS)
         )
         fleet = Fleet(database, installation.keyring)
         audit_log = AuditLog(database, data.audit_spool)
@@ -78,7 +78,7 @@ async def _keep_open(child: RoleProcess, ports: Sequence[_Port]) -> None:
             await port.refresh()
         states = (port.problem or f"serving at {port.url}" for port in ports)
         child.report(", ".join(states), ready=True)
-        await asyncio.sleep(5.0)
+        await asyncio.sleep(_REFRESH_EVERY_S)
 
 
 def _show_metrics(child: RoleProcess, service: RestreamService, ports: Sequence[_Port]) -> None:

@@ -27,6 +27,12 @@ from kilocam.run.supervisor.exec_wrapper import die_with_parent
 from kilocam.run.supervisor.logging_setup import set_up_logging
 
 _LIMITS = PoolLimits(connections=2)
+_NICENESS = 10
+_THIN_EVERY_S = 5.0
+_ERASE_EVERY_S = 1.0
+_FETCH_EVERY_S = 2.0
+_FAILURES_EVERY_S = 5.0
+_REPORT_EVERY_S = 5.0
 _log = logging.getLogger("kilocam.run.roles.retention")
 
 
@@ -53,17 +59,17 @@ async def run(installation: Installation) -> None:
         erasing = ErasingPasses(installation.storage)
         # Name, step, and the seconds between two runs.
         steps: list[tuple[str, Callable[[], Awaitable[None]], float]] = [
-            ("thinning footage", partial(_work_off, passes.run_once), 5.0),
-            ("following erasures", partial(_work_off, erasing.run_once), 1.0),
-            ("passing on failures", pass_on_failures, 5.0),
+            ("thinning footage", partial(_work_off, passes.run_once), _THIN_EVERY_S),
+            ("following erasures", partial(_work_off, erasing.run_once), _ERASE_EVERY_S),
+            ("passing on failures", pass_on_failures, _FAILURES_EVERY_S),
         ]
         if installation.is_shared:
             database = TenantDatabase(shards, secrets, limits=_LIMITS)
             documents = DocumentStore(await stack.enter_async_context(database))
             fetch = RetentionRuleCopy(installation.data, installation.settings, control).refresh
             report = partial(report_storage, installation.data.run, documents)
-            steps.append(("fetching retention rules", fetch, 2.0))
-            steps.append(("reporting disk space", report, 5.0))
+            steps.append(("fetching retention rules", fetch, _FETCH_EVERY_S))
+            steps.append(("reporting disk space", report, _REPORT_EVERY_S))
         async with asyncio.TaskGroup() as group:
             for name, step, every_s in steps:
                 retry = RetryDelay(_log, name, first_s=1, longest_s=15)
@@ -78,7 +84,7 @@ def main() -> int:
         return 0  # the recorder has ended
     start = json.loads(line)
     die_with_parent(start["parent"])
-    os.nice(10)
+    os.nice(_NICENESS)
     installation = Installation.from_json(start["config"])
     with set_up_logging("retention", installation.data.run):
         try:

@@ -24,6 +24,7 @@ from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installati
 from kilocam.run.supervisor.role_process import RoleProcess
 
 _LIMITS = PoolLimits(connections=1)
+_REPORT_EVERY_S = 2.0
 _log = logging.getLogger(__name__)
 
 
@@ -95,7 +96,7 @@ async def _show(child: RoleProcess, tasks: StoreTasks, service: StoreService) ->
             copied_files=service.copied_files,
             copied_bytes=service.copied_bytes,
         )
-        await asyncio.sleep(2.0)
+        await asyncio.sleep(_REPORT_EVERY_S)
 
 
 def _watch_metrics(metrics: Metrics, service: StoreService) -> None:

@@ -32,6 +32,10 @@ from kilocam.core.tracing import Attributes, WindowName
 _PATH = "/v1/traces"
 _REMEMBERED_WINDOWS = 20_000
 _ROOT_IDS: ContextVar[tuple[int, int] | None] = ContextVar("root_ids", default=None)
+_SEND_S = 5.0
+_BATCH_MS = 2000
+_MAX_WAITING_SPANS = 8192
+_MAX_VALUE_LENGTH = 256
 _log = logging.getLogger(__name__)
 
 
@@ -55,7 +59,7 @@ class _ReportingExporter(SpanExporter):
         pairs = (pair.partition("=") for pair in headers.split(",") if pair)
         # As in OTEL_EXPORTER_OTLP_HEADERS, from which people copy them. HTTP sends Latin-1.
         decoded = {name.strip(): unquote(value, "latin-1").strip() for name, _, value in pairs}
-        self._exporter = OTLPSpanExporter(self._url, headers=decoded, timeout=5.0)
+        self._exporter = OTLPSpanExporter(self._url, headers=decoded, timeout=_SEND_S)
         self._has_failed = False
 
     @override
@@ -107,13 +111,13 @@ class OtlpTraces:
             resource=Resource(service),
             shutdown_on_exit=False,
             id_generator=_WindowIdGenerator(),
-            span_limits=SpanLimits(max_attribute_length=256),
+            span_limits=SpanLimits(max_attribute_length=_MAX_VALUE_LENGTH),
         )
         self._provider.add_span_processor(
             BatchSpanProcessor(
                 _ReportingExporter(endpoint, headers),
-                max_queue_size=8192,
-                schedule_delay_millis=2000,
+                max_queue_size=_MAX_WAITING_SPANS,
+                schedule_delay_millis=_BATCH_MS,
             )
         )
         self._tracer = self._provider.get_tracer("kilocam", __version__)

@@ -19,6 +19,7 @@ _PNG_SIZE = struct.Struct(">16xII")
 _MAX_PLAN_PIXELS = 25_000_000
 """Each browser that shows the plan decodes it, also that of a wall screen."""
 _Fraction = Annotated[float, Field(ge=0, le=1)]
+_MAX_PLAN_BYTES = 2 << 20
 
 
 class OneLayout(ApiModel):
@@ -142,7 +143,7 @@ class LayoutEndpoints(EndpointSet):
         needs=Role.OPERATOR,
         status=204,
         accepts=tuple(_SIGNATURES),
-        body_bytes=2 << 20,
+        body_bytes=_MAX_PLAN_BYTES,
     )
     async def put_plan(self, caller: Caller, given: PutPlan) -> None:
         """Store a picture; the server never decodes it."""

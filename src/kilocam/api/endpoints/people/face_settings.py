@@ -16,7 +16,8 @@ from kilocam.fleet.access import Caller
 from kilocam.fleet.people.types import FaceSettings
 from kilocam.sites.people.copies import SitePeople
 
-_CAMERAS = Field(max_length=1000, description="All cameras whose faces are compared.")
+_MAX_CAMERAS = 1000
+_CAMERAS = Field(max_length=_MAX_CAMERAS, description="All cameras whose faces are compared.")
 _VIEWERS = Field(description="Viewers see names too, unless a mask or a blur hides the person.")
 _OUTPUTS = Field(description="Outputs, such as MQTT and Home Assistant, get faces and names.")
 

@@ -30,6 +30,7 @@ from kilocam.sites.regions.event_lookup import EventLookup
 _Name = Annotated[
     DisplayName, Field(alias="name", description="A known name adds a photo to that person.")
 ]
+_PHOTO_TYPES = ("image/jpeg", "image/heic", "image/png", "image/webp")
 
 
 class EnrolFromPhoto(InLanguage):
@@ -118,7 +119,7 @@ class PeopleEndpoints(EndpointSet):
         method="POST",
         path="/v1/people/from-photo",
         needs=Role.OPERATOR,
-        accepts=("image/jpeg", "image/heic", "image/png", "image/webp"),
+        accepts=_PHOTO_TYPES,
         body_bytes=MAX_PHOTO_BYTES,
         subject=attrgetter("id"),
     )

@@ -20,6 +20,7 @@ _CACHE_BYTES = 16 << 20
 _CACHE_S = 300
 """Short, because a cached picture outlives its footage by this time."""
 _HEADERS = {"Cache-Control": f"private, max-age={_CACHE_S}", "Vary": "Cookie, Authorization"}
+_MAX_WIDTH = 640
 
 
 class CropIn(ApiModel):
@@ -59,7 +60,7 @@ class CropEndpoints(EndpointSet):
         name = key, given.at, part, view, self._playback.erasure_version(key)
         if (data := self._cache.get(name)) is None:
             picture = await self._playback.snapshot(
-                key, given.at, max_width=640, part=part, view=view
+                key, given.at, max_width=_MAX_WIDTH, part=part, view=view
             )
             await self._cameras.check_view(caller, key, view)  # decoding may have waited in a queue
             data = picture.data

@@ -35,6 +35,7 @@ _Area = Annotated[
     list[float], Field(description="[x, y, width, height] as fractions of the picture.")
 ]
 _State = Annotated[str, Field(description="The name of a state, or `unknown`.")]
+_MAX_STATES = 6
 
 
 class BoxStateIn(ApiModel):
@@ -58,7 +59,7 @@ class AddStateBox(ApiModel):
     box: _Area
     states: Annotated[
         list[Annotated[BoxStateIn, BeforeValidator(_named)]],
-        Field(max_length=6, description="Two or more; their names alone will do."),
+        Field(max_length=_MAX_STATES, description="Two or more; their names alone will do."),
     ]
 
 

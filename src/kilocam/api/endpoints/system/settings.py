@@ -23,6 +23,7 @@ _MIN_SECRET_LENGTH = 4
 """Hiding shorter ones would show what they are."""
 _LEVELS = ("INFO", "WARNING", "ERROR", "CRITICAL")
 _Keys = dict[str, Any]  # Any: JSON
+_LIST_MODELS_S = 15.0
 
 
 class InstallationSettings(ApiModel):
@@ -211,7 +212,7 @@ class SettingsEndpoints(EndpointSet):
         any_model = {} if "llm.model" in stored.fixed else {"llm.model": "models"}
         llm = (await asyncio.to_thread(stored.preview, given.by_key() | any_model)).llm
         try:
-            async with LanguageModel(llm_endpoint(llm), limit_s=15.0) as server:
+            async with LanguageModel(llm_endpoint(llm), limit_s=_LIST_MODELS_S) as server:
                 return LanguageModels(items=await server.list_models() if llm.base_url else [])
         except LlmError as error:
             raise InvalidField("llm.base_url", str(error)) from None

@@ -16,12 +16,14 @@ UNMOVED_TABLES = ("directory", "erased_tenant", "footage_key", "outbox")
 """Three are only used at home. An outbox is published by the shard that has it."""
 CountRows = Callable[[int], None]
 """Gets the number of rows of each batch."""
+_STATEMENT_S = 3600.0
+"""One statement may have to search all rows of a large tenant."""
 
 
 @asynccontextmanager
 async def row_session(control: ControlDatabase, shard: str) -> AsyncIterator[Transaction]:
     """A session for this package. Each statement commits, so a frozen process holds up nobody."""
-    async with control.session(SchemaLocation(shard=shard), statement_s=3600.0) as session:
+    async with control.session(SchemaLocation(shard=shard), statement_s=_STATEMENT_S) as session:
         await session.execute(_SQL["set_up"])
         yield session
 

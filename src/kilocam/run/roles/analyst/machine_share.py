@@ -15,6 +15,7 @@ from kilocam.run.supervisor.role_process import RoleProcess
 from kilocam.run.supervisor.status import read_readiness
 
 _EVERY_S = 2.0
+_SAVE_THRESHOLDS_S = 60.0
 
 
 async def follow_shares(
@@ -54,7 +55,7 @@ async def save_thresholds_regularly(
     """Save the baselines until cancelled; among several analysts only those of its own cameras."""
     file = installation.data.learned_thresholds(name)
     while True:
-        await asyncio.sleep(60.0)
+        await asyncio.sleep(_SAVE_THRESHOLDS_S)
         learnt = analyst.learnt()
         if installation.limits.analysts > 1:
             learnt = own_thresholds(learnt, analyst.partitions)

@@ -32,7 +32,6 @@ from kilocam.api.endpoints.erasure import SiteErasureEndpoints
 from kilocam.api.endpoints.events.event_addresses import EventAddressEndpoints
 from kilocam.api.endpoints.events.plate_lists import PlateListEndpoints
 from kilocam.api.endpoints.health.overview import HealthEndpoints
-from kilocam.api.endpoints.health.wall import WallEndpoints
 from kilocam.api.endpoints.outputs import OutputSettingEndpoints
 from kilocam.api.endpoints.system.api_servers import ApiServerEndpoints
 from kilocam.api.endpoints.system.machines import MachineEndpoints
@@ -43,7 +42,7 @@ from kilocam.api.problems import ProblemTranslator
 from kilocam.core import SystemClock
 from kilocam.core.metrics import Metrics
 from kilocam.events.reports.descriptions.service import IncidentDescriber
-from kilocam.events.store.active_cameras import load_active_cameras
+from kilocam.events.visibility.picture_checks import PictureChecks
 from kilocam.fleet import AddressCipher
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.accounts.access_revoker import AccessRevoker
@@ -54,7 +53,7 @@ from kilocam.run.installation.installation import Installation
 from kilocam.run.roles.api.cameras import camera_endpoints, open_camera_controls
 from kilocam.run.roles.api.events import event_endpoints
 from kilocam.run.roles.api.footage import erasure_endpoints, import_endpoints, open_cases
-from kilocam.run.roles.api.health_overview import build_health, machine_admin
+from kilocam.run.roles.api.health_overview import build_health, machine_admin, wall_endpoints
 from kilocam.run.roles.api.known_people import people_endpoints
 from kilocam.run.roles.api.notifying import build_notifying
 from kilocam.run.roles.api.questions import open_questions
@@ -150,13 +149,7 @@ async def build_application(
         HttpsEndpoints(https, is_shared=installation.is_shared),
         CameraControlEndpoints(controls),
         LayoutEndpoints(documents),
-        WallEndpoints(
-            stores.playback,
-            stores.cameras,
-            notifying.health,
-            partial(load_active_cameras, stores.database),
-            stores.regions,
-        ),
+        wall_endpoints(stores, notifying.health),
         HealthEndpoints(overview),
         *_settings_endpoints(wiring, models),
         cases,
@@ -181,15 +174,7 @@ async def build_application(
         servers,
         cases.cases.files,
         notifying.health,
-        AlertChecker(
-            queue=CheckQueue(stores.database),
-            searches=stores.searches,
-            events=stores.events,
-            feed=stores.feed,
-            judge=questions.sources.pictures,
-            tenants=stores.fleet.tenant_ids,
-            on_alert=notifying.service.wake,
-        ),
+        _alert_checker(stores, questions.sources.pictures, notifying.service),
         overview,
         notifying.follower,
         site_people,
@@ -210,6 +195,20 @@ async def _open_models(wiring: ApiWiring) -> ModelManager:
         if installation.settings.llm.is_local:
             manager.require(vision_model_name(models_directory()))
     return manager
+
+
+def _alert_checker(
+    stores: ApiStores, judge: PictureChecks, notifications: NotificationService
+) -> AlertChecker:
+    return AlertChecker(
+        queue=CheckQueue(stores.database),
+        searches=stores.searches,
+        events=stores.events,
+        feed=stores.feed,
+        judge=judge,
+        tenants=stores.fleet.tenant_ids,
+        on_alert=notifications.wake,
+    )
 
 
 def _settings_endpoints(wiring: ApiWiring, model_manager: ModelManager) -> Sequence[EndpointSet]:

@@ -9,15 +9,18 @@ from kilocam.alerts.health.failure_checks import FailureChecks
 from kilocam.alerts.health.service import HealthService
 from kilocam.alerts.health.system_checks import SystemChecks
 from kilocam.alerts.notifications.masked_signals import MaskedSignals
+from kilocam.api.endpoints.health.wall import WallEndpoints
 from kilocam.cameras.types.analysis_effort import EffortReports
 from kilocam.core import Clock
 from kilocam.core.files import read_text_or_empty
 from kilocam.core.types.accelerators import DEVICES_FILE
+from kilocam.core.types.reported_status import CameraStatusSource
 from kilocam.events.kinds.model_states import MachineModels
 from kilocam.events.retention.data_disk import DataDiskWatch
 from kilocam.events.retention.folder_reports import FolderReport
 from kilocam.events.retention.storage_reports import StorageReport, forget_reports
 from kilocam.events.retention.store_reports import StoreReport
+from kilocam.events.store.active_cameras import load_active_cameras
 from kilocam.fleet import DocumentStore
 from kilocam.fleet.machines.admin import MachineAdmin
 from kilocam.fleet.reports import ReportReader
@@ -76,6 +79,12 @@ def build_health(
     notifying.follower.find_unanalysed = cameras.find_unanalysed
     cameras.unanalysed_at_regions = notifying.follower.unanalysed
     return health
+
+
+def wall_endpoints(stores: ApiStores, statuses: CameraStatusSource) -> WallEndpoints:
+    """The endpoints behind the wall of cameras."""
+    load_active = partial(load_active_cameras, stores.database)
+    return WallEndpoints(stores.playback, stores.cameras, statuses, load_active, stores.regions)
 
 
 def machine_admin(installation: Installation, documents: DocumentStore) -> MachineAdmin:

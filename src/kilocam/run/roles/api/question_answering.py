@@ -28,6 +28,7 @@ from kilocam.run.installation.installation import Installation
 _log = logging.getLogger(__name__)
 _MIN_MACHINE_BYTES = 3_500_000_000
 """With less, the model would take the memory that recording needs."""
+_MAX_WORKER_BYTES = 3 * 1024**3
 
 
 class LocalLanguageModel:
@@ -42,7 +43,7 @@ class LocalLanguageModel:
             "language",
             directory,
             idle_s,
-            replace(AWAITED, max_rss_bytes=3 * 1024**3),
+            replace(AWAITED, max_rss_bytes=_MAX_WORKER_BYTES),
         )
 
     def name(self) -> str:

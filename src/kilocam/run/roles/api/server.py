@@ -18,6 +18,9 @@ from kilocam.run.installation.archives import watch_machines
 from kilocam.run.installation.installation import Installation
 from kilocam.sites.receiving.receiver import FootageReceiver
 
+_STORE_TIMEOUT_S = 20.0
+_COPY_EVERY_S = 3600.0
+
 _log = logging.getLogger(__name__)
 
 
@@ -50,7 +53,7 @@ def open_clip_files(installation: Installation, database: TenantDatabase) -> Cli
         )
 
         storage = installation.settings.storage
-        stores.append(BucketClips(open_bucket(storage, timeout_s=20.0)))
+        stores.append(BucketClips(open_bucket(storage, timeout_s=_STORE_TIMEOUT_S)))
     if installation.is_shared:
         stores.append(DatabaseClips(database))
     return ClipFiles(
@@ -64,7 +67,7 @@ def open_clip_files(installation: Installation, database: TenantDatabase) -> Cli
 async def copy_remaining_clips(clips: ClipFiles) -> None:
     """Copy the clips that are on this machine only, until cancelled."""
     retry = RetryDelay(_log, "copying kept clips", first_s=10, longest_s=300)
-    await retry.repeat(clips.copy_remaining, every_s=3600.0)
+    await retry.repeat(clips.copy_remaining, every_s=_COPY_EVERY_S)
 
 
 def site_footage_receiver(installation: Installation) -> FootageReceiver:

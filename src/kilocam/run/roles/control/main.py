@@ -66,6 +66,7 @@ _SURVEY_EVERY_S = 60.0
 """Postgres reads the size of each of its files for a survey."""
 _FIRST_TRY_S = 30.0
 """New tenants of the settings file wait so long for all shards to be prepared."""
+_ASSIGN_EVERY_S = 1.0
 
 
 async def main(child: RoleProcess) -> None:
@@ -182,7 +183,7 @@ class _ControlLoop:
             operate = partial(run_tenant_operations, self._control, database, self._installation)
             start("moving and erasing tenants", operate)
             while True:
-                await asyncio.sleep(align_pause(1.0))
+                await asyncio.sleep(align_pause(_ASSIGN_EVERY_S))
                 await self._retry(self._assign)
 
     async def _mail_digests(self) -> None:
