@@ -77,6 +77,7 @@ class Machine(ProcessTree):
         self.config = folder / "kilocam.toml"
         self.address, self.http_port = "127.0.0.1", free_port()
         self.recorders = 1
+        self.python = sys.executable
         self.enter: list[str] = []
         """The start of a command line that runs a program on this machine."""
         self.environment = dict(os.environ)
@@ -94,7 +95,7 @@ class Machine(ProcessTree):
     def start(self) -> None:
         argv = [
             *self.enter,
-            sys.executable,
+            self.python,
             "-m",
             "kilocam",
             "up",

@@ -1,7 +1,6 @@
 """The steps of `python -m bench.machines trouble`; each returns when recording is whole again."""
 
 import signal
-import socket
 import time
 from collections.abc import Iterator
 from contextlib import suppress
@@ -13,7 +12,6 @@ from testlib.report import Check
 
 from kilocam.cli.api_client import ServerError
 
-_OLD_RELEASE = "a Kilocam that knows only one machine"
 _QUEUE_AWAY_S = 12
 """Longer than a lease."""
 
@@ -27,7 +25,6 @@ def cause_trouble(cluster: Cluster, cameras: Cameras) -> list[Check]:
         _shown(a, "the clock of machine b is 300 s ahead"),
         _shown(a, "the clock of machine c is 240 s behind"),
         *_refuse_machines(cluster, a),
-        _run_old_release(cluster, a),
         *_cut_networks(cluster, cameras.count, a, b, c),
         *_end_engines(cluster, cameras.count, a, b),
     ]
@@ -65,20 +62,6 @@ def _refuse_machines(cluster: Cluster, a: Machine) -> Iterator[Check]:
     wait_until(lambda: cluster.states()["stranger"]["state"] == "away", 60, "the stop")
     a.call("DELETE", "/v1/machines/stranger")
     yield Check("the machines after the removal", sorted(cluster.states()))
-
-
-def _run_old_release(cluster: Cluster, a: Machine) -> Check:
-    """Send what a release without machines sends to the queue."""
-    host, port = cluster.bus_url.removeprefix("nats://").split(":")
-
-    def send() -> bool:
-        with socket.create_connection((host, int(port))) as queue:
-            queue.sendall(b"CONNECT {}\r\nPUB gops.check 0\r\n\r\n")
-            time.sleep(1)
-        return bool(a.lines(_OLD_RELEASE))
-
-    wait_until(send, 90, _OLD_RELEASE)
-    return _shown(a, _OLD_RELEASE)
 
 
 def _answers(api: Machine, path: str) -> bool:

@@ -12,6 +12,8 @@ from testlib.requirements import CHECKOUT, cache_of_tests, require
 COMMITS = {"0.3.0": "7f4599aa", "0.4.0": "08906f49", "0.5.0": "d5f66a16"}
 LAST_RELEASE = list(COMMITS)[-1]
 """The version that benchmarks must not fall behind."""
+PEERS = {"0.5.0": COMMITS["0.5.0"], "0.6.0.dev0": "d7006f8d"}
+"""The commits that must work as a site and as a machine of this code, by their versions."""
 
 
 def released_python(commit: str, folder: Path) -> str:

@@ -1,19 +1,23 @@
-"""Whole sites: one of an earlier release, one whose events stay, and one that erases."""
+"""Whole sites: those of earlier releases, one whose events stay, and one that erases."""
 
 import time
+from functools import partial
 
 import httpx
 import pytest
 from bench.slow_site_link import Result, compare_events, fetch_footage, list_events
 from testlib.people_scenes import street
 from testlib.recorder_harness import wait_until
-from testlib.released_code import released_python
+from testlib.released_code import COMMITS, PEERS, released_python
 from testlib.running_kilocam import between, running_kilocam
+from tests.released.peers import TOO_OLD
 
 from kilocam.cameras.simulate import CameraGroup
+from kilocam.sites.receiving.version_check import TRIAL_REPORTS
+from kilocam.sites.site_sync import REPORT_S
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
-RELEASE = "f04e43cf"
+REFUSAL = "upgrade the site to"
 
 
 @pytest.fixture
@@ -34,19 +38,37 @@ def wait_events(centre):
     return wait_until(lambda: list_events(centre, "north-cam0"), 120, "a first event")
 
 
-def test_released_site_reports_events_and_footage(tmp_path, centre, edge):
-    python = released_python(RELEASE, tmp_path)
+@pytest.mark.parametrize("version", PEERS)
+def test_released_site_reports_events_and_footage(tmp_path, centre, edge, version):
+    python = released_python(PEERS[version], tmp_path)
     result, groups = Result(), [CameraGroup(source=street())]
     with running_kilocam(groups=groups, extra=edge, python=python) as site:
         site.wait_ready()
-        assert "tunnels" not in site.child("edge-0")["figures"], "this is not the released code"
+        paths = site.get_json("/v1/openapi.json")["paths"]
+        assert "/v1/site/camera-ids" not in paths, "this is not the released code"
         wait_events(centre)
-        site.wait_footage(12)
+        site.wait_footage(round((TRIAL_REPORTS + 1) * REPORT_S))  # its version is judged
         fetch_footage(result, site, centre, time.time() - 11)
         site.end_cameras()
         compare_events(result, site, centre)
     assert (result.missing, result.surplus, result.differing) == (0, 0, [])
     assert result.same_footage
+    assert not health_says(centre, REFUSAL)
+
+
+def health_says(server, words):
+    return words in str(server.get_json("/v1/health")["problems"])
+
+
+@pytest.mark.parametrize("mode", ["", 'allow = "view"\nevents = "stay"\n'], ids=["site", "region"])
+def test_site_that_is_too_old_is_refused(tmp_path, centre, edge, mode):
+    python = released_python(COMMITS[TOO_OLD], tmp_path)
+    with running_kilocam(cameras=1, extra=edge + mode, roles="edge", python=python) as site:
+        site.wait_ready()
+        for server in (centre, site):
+            wait_until(partial(health_says, server, REFUSAL), 180, "the refusal in Health")
+            assert REFUSAL in server.log.read_text()
+        assert not centre.answers("/v1/cameras/north-cam0/snapshot.jpg")
 
 
 def test_events_that_stayed_are_not_sent_later(centre, edge):

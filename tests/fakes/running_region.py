@@ -46,9 +46,9 @@ class RunningRegion:
 
 @contextmanager
 def running_region(
-    *, centre_python: str = sys.executable, north_python: str = sys.executable, events: str = "stay"
+    *, north_python: str = sys.executable, events: str = "stay"
 ) -> Iterator[RunningRegion]:
-    with running_kilocam(1, roles="recorder,control,api", python=centre_python) as centre:
+    with running_kilocam(1, roles="recorder,control,api") as centre:
         centre.wait_ready()
         token = centre.post_json("/v1/tokens", {"role": "site", "name": "north"})["token"]
         edge = f'[edge]\ncentre = "{centre.url}"\ntoken = "{token}"\nallow = "admin"\n'

@@ -29,16 +29,16 @@ async def read_at_gate(_caller, question, _times):
     return await AskService().read_alert(question, lambda *_: _Gate(1))
 
 
-def search_endpoints(searches, cameras=None, *, has_captions=False):
+def search_endpoints(searches, cameras=None):
     """Without regions and notification rules; all that a condition names counts as present."""
     service = SimpleNamespace(searches=searches, cameras=cameras, rules=AsyncMock())
     targets = AsyncMock(load=AsyncMock(return_value=MagicMock()), review=AsyncMock(return_value=""))
     editor = SearchEditor(service, targets, AsyncMock(return_value=""))
     reader = AlertReader(searches, cameras, Regions())
-    return SavedSearchEndpoints(editor, reader, read_at_gate, has_captions)
+    return SavedSearchEndpoints(editor, reader, read_at_gate)
 
 
-async def save_sentence(searches, tenant, name, text, **options):
+async def save_sentence(searches, tenant, name, text):
     """Save it as `POST /v1/searches` does."""
-    endpoints = search_endpoints(searches, **options)
+    endpoints = search_endpoints(searches)
     return await endpoints.save(SimpleNamespace(tenant=tenant), SaveSearch(name=name, query=text))

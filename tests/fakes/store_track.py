@@ -2,7 +2,7 @@
 
     python tests/fakes/store_track.py DATA CONFIG CLASS
 
-The Python of a running Kilocam runs this, so it uses only names that 0.3.0 has, too.
+The Python of a running Kilocam runs this, so it uses only names that the last release has, too.
 """
 
 import asyncio
@@ -12,14 +12,14 @@ from pathlib import Path
 
 from kilocam.core import now_us
 from kilocam.core.data_dir import DataDir
+from kilocam.core.database import ControlDatabase, TenantDatabase
 from kilocam.core.ids import make_timed_id
 from kilocam.core.settings import load_settings
-from kilocam.database import ControlDatabase, TenantDatabase
 from kilocam.events import SiteEvent, SiteEventStore
 from kilocam.events.partitions import create_partitions
 from kilocam.events.store.site_events import TimedBox
 from kilocam.fleet import load_camera_rules
-from kilocam.installation.installation import MIGRATION_PACKAGES, Installation
+from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 
 
 async def main(data: str, config: str, label: str) -> None:

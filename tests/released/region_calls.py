@@ -3,9 +3,9 @@
     python -m tests.released.region_calls           # adds what is new to region_calls.json
     python -m tests.released.region_calls RELEASE   # writes RELEASE/region_calls.json
 
-Either server may be the newer one, so each release must read what the other one writes. An older
-region ignores a new field of a request, unless it refuses unknown fields. So a field that narrows
-an answer needs a new call: an older region refuses that.
+The central server is upgraded first. So it must read what a site of the last release writes, and
+that site what the server writes. A region ignores a new field of a request, unless it refuses
+unknown fields. So a field that narrows an answer needs a new call, which the region refuses.
 """
 
 import asyncio
@@ -21,7 +21,7 @@ from pydantic import TypeAdapter
 from pydantic.json_schema import GenerateJsonSchema
 from testlib.postgres import running_postgres
 from tests.fakes.whole_api import WholeApi, whole_api
-from tests.released.surface import Json, format_lines, includes, kinds_of, without_announced
+from tests.released.surface import Json, includes, kinds_of
 
 from kilocam.fleet import Role
 from kilocam.fleet.access import BinaryAnswer
@@ -50,7 +50,7 @@ async def describe() -> dict[str, dict[str, Any]]:
             running_postgres(in_memory=True) as postgres,
             whole_api(postgres, Path(folder, "data"), footage) as api,
         ):
-            return without_announced(_describe_api(api))  # each release reads a kind as a text
+            return _describe_api(api)
 
 
 def _describe_api(api: WholeApi) -> dict[str, dict[str, Any]]:
@@ -118,32 +118,40 @@ def _nodes(
 
 
 def breaks(old: Json, new: Json) -> Iterator[str]:
-    """What one of two releases writes and the other one would refuse or miss."""
+    """What goes wrong between a site with the messages `old` and a central server with `new`."""
     for group, messages in old.items():
         for name, before in messages.items():
             now = new[group].get(name)
-            for text in ["is gone"] if now is None else _message_breaks(before, now):
-                yield f"{group}: {name} {text}"
+            if now is None:
+                texts = [] if group == "calls" else ["is gone"]  # only the server begins a call
+            elif name.endswith(" request" if group == "uplink" else " answer"):
+                texts = [*_refusals(writer=before, reader=now)]
+            else:
+                texts = [*_refusals(writer=now, reader=before), *_losses(before, now)]
+            yield from (f"{group}: {name} {text}" for text in texts)
 
 
-def _message_breaks(old: Json, new: Json) -> Iterator[str]:
-    if old.get("needs") != new.get("needs"):
+def _refusals(*, writer: Json, reader: Json) -> Iterator[str]:
+    if writer.get("needs") != reader.get("needs"):
         yield "needs another role"
+    for path in sorted(writer["types"].keys() & reader["types"].keys()):
+        written, read = writer["types"][path], reader["types"][path]
+        if not includes(read, written):
+            yield f"has other values of {path}: {sorted({*written} - {*read})}"
+        if writer["limits"].get(path) != reader["limits"].get(path):
+            yield f"has other limits of {path}"
+    for path in sorted({*reader["required"]} - {*writer["required"]} - _written(writer)):
+        if _parent(path) in writer["types"]:
+            yield f"requires {path}, which the other side does not send"
+    for path in sorted(_written(writer) - reader["types"].keys() - {*reader["unread"]}):
+        if _parent(path) in reader["closed"]:
+            yield f"has {path}, which the other side refuses"
+
+
+def _losses(old: Json, new: Json) -> Iterator[str]:
     for path in sorted(_written(old) - _written(new)):
         if _parent(path) in new["types"]:
             yield f"has lost {path}"
-    for path in sorted(old["types"].keys() & new["types"].keys()):
-        before, now = old["types"][path], new["types"][path]
-        if not (includes(before, now) and includes(now, before)):
-            yield f"has other values of {path}: {sorted({*before} ^ {*now})}"
-        if old["limits"].get(path) != new["limits"].get(path):
-            yield f"has other limits of {path}"
-    for path in sorted({*new["required"]} - {*old["required"]} - _written(old)):
-        if _parent(path) in old["types"]:
-            yield f"requires {path}, which the older release does not send"
-    for path in sorted(_written(new) - old["types"].keys() - {*old["unread"]}):
-        if _parent(path) in old["closed"]:
-            yield f"has {path}, which the older release refuses"
 
 
 def unrecorded_fields(recorded: Json, new: Json) -> Iterator[str]:
@@ -160,6 +168,20 @@ def _written(message: Json) -> set[str]:
 
 def _parent(path: str) -> str:
     return path[: max(map(path.rfind, ".[{"))]
+
+
+def format_lines(messages: Json) -> str:
+    """JSON with one line for each message."""
+    groups = (
+        f'"{group}": {{\n'
+        + ",\n".join(
+            f"{json.dumps(name)}: {json.dumps(message, sort_keys=True)}"
+            for name, message in sorted(of_group.items())
+        )
+        + "\n}"
+        for group, of_group in sorted(messages.items())
+    )
+    return "{\n" + ",\n".join(groups) + "\n}\n"
 
 
 def main(release: str = "") -> None:

@@ -1,9 +1,9 @@
 """The public surface of a checkout: all names that users' programs, settings and habits depend on.
 
-    python -m tests.released.surface           # adds what is new to surface.json; refuses a loss
-    python -m tests.released.surface RELEASE   # writes RELEASE/surface.json, which never changes
+    python -m tests.released.surface             # adds what is new to surface.json; refuses a loss
+    python -m tests.released.surface --removed   # also accepts losses, which the changelog names
 
-`test_released.py` compares a running Kilocam with each of these files. What users send may become
+`test_released.py` compares a running Kilocam with that file. What users send may become
 wider, what they get may not lose a field or change its type.
 """
 
@@ -16,9 +16,7 @@ import sys
 import tempfile
 import time
 import typing
-import warnings
 from collections.abc import Collection, Iterator, Mapping
-from contextlib import suppress
 from enum import EnumType
 from pathlib import Path
 from typing import Any
@@ -30,7 +28,6 @@ from kilocam.cli.main import cli
 from kilocam.core.settings import Settings
 
 FILE = Path(__file__).with_name("surface.json")
-SURFACES = (*sorted(FILE.parent.glob("*/surface.json")), FILE)
 _EXAMPLES = Path(__file__).parents[2] / "examples"
 _METRICS_S = 60
 _ANY = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD)
@@ -88,23 +85,6 @@ def losses(old: Json, new: Json) -> Iterator[str]:
                 found = now.get("given", {}).get(field)
                 if not found or not includes(kinds, found):
                     yield f"{group}: {name} gives {field} as {found}, not {kinds}"
-
-
-ANNOUNCED = {
-    "look_again": ("import_footage", "analyse_import", "shift_imported_footage", "erase_footage",
-                   "state_history"),
-    "folders": ("backup",),
-}  # fmt: skip
-"""New values of answers that programs are told to accept, by an old value of their enumeration."""
-
-
-def without_announced(value):
-    if isinstance(value, dict):
-        return {name: without_announced(each) for name, each in value.items()}
-    if isinstance(value, list):
-        new = [f"={name}" for old in ANNOUNCED if f"={old}" in value for name in ANNOUNCED[old]]
-        return [each for each in value if each not in new]
-    return value
 
 
 def includes(wide: Collection[str], narrow: Collection[str]) -> bool:
@@ -197,13 +177,10 @@ def _operations(document: Json) -> Iterator[tuple[str, dict[str, Any]]]:
 
 
 def _imports() -> Iterator[tuple[str, dict[str, Any]]]:
-    """Those released names and names in examples that can be imported, with their arguments."""
-    released = {path for file in SURFACES for path in json.loads(file.read_text())["imports"]}
-    for path in sorted({*released, *example_imports()}):
+    """The names that the examples import, with their arguments."""
+    for path in sorted(example_imports()):
         module, _, name = path.rpartition(".")
-        with warnings.catch_warnings(), suppress(ImportError, AttributeError):
-            warnings.simplefilter("ignore", DeprecationWarning)
-            yield path, arguments(getattr(importlib.import_module(module), name))
+        yield path, arguments(getattr(importlib.import_module(module), name))
 
 
 def example_imports() -> set[str]:
@@ -219,10 +196,7 @@ def example_imports() -> set[str]:
 
 def _client() -> Iterator[tuple[str, dict[str, Any]]]:
     """The classes of `kilocam.client` with their methods, and the keys of its objects."""
-    try:
-        client = importlib.import_module("kilocam.client")
-    except ModuleNotFoundError:  # the first release
-        return
+    client = importlib.import_module("kilocam.client")
     for name in client.__all__:
         found = getattr(client, name)
         yield name, arguments(found)
@@ -268,35 +242,20 @@ def _metrics(page: str) -> dict[str, dict[str, Any]]:
     }
 
 
-def main(release: str = "") -> None:
+def main(option: str = "") -> None:
     """Write down what there is."""
-    file = FILE.parent / release / FILE.name
+    recorded = json.loads(FILE.read_text())
     with tempfile.TemporaryDirectory(prefix="kilocam-surface-") as folder:
         place = Path(folder)
         place.chmod(0o755)
         (place / "kilocam.toml").touch()
         with running(place / "data", place / "kilocam.toml") as server:
-            found = describe(server, json.loads(FILE.read_text())["metrics"])
-    if file.exists() and (lost := [*losses(json.loads(file.read_text()), found)]):
-        raise SystemExit("\n".join(lost))
-    file.parent.mkdir(exist_ok=True)
-    file.write_text(
-        format_lines(found) if release else json.dumps(found, indent=1, sort_keys=True) + "\n"
-    )
-
-
-def format_lines(surface: Json) -> str:
-    """JSON with one line for each public thing."""
-    groups = (
-        f'"{group}": {{\n'
-        + ",\n".join(
-            f"{json.dumps(name)}: {json.dumps(thing, sort_keys=True)}"
-            for name, thing in sorted(things.items())
-        )
-        + "\n}"
-        for group, things in sorted(surface.items())
-    )
-    return "{\n" + ",\n".join(groups) + "\n}\n"
+            found = describe(server, recorded["metrics"])
+    if lost := "\n".join(losses(recorded, found)):
+        if option != "--removed":
+            raise SystemExit(lost)
+        print(lost)
+    FILE.write_text(json.dumps(found, indent=1, sort_keys=True) + "\n")
 
 
 if __name__ == "__main__":

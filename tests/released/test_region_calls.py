@@ -1,4 +1,4 @@
-"""Central servers and sites of different releases can read each other's messages."""
+"""A central server and a site of the last release can read each other's messages."""
 
 import json
 from typing import Annotated, Literal
@@ -31,10 +31,10 @@ async def test_messages_stay_readable_in_both_directions():
     assert [*unrecorded_fields(json.loads(FILE.read_text()), present)] == []
 
 
-def record(base=BaseModel, **changes):
+def record(base=BaseModel, group="calls", **changes):
     fields = {name: each for name, each in (FIELDS | changes).items() if each}
     message = list[create_model("Message", __base__=base, **fields)]
-    return {"calls": {"call request": describe_message(message)}}
+    return {"calls": {}, group: {"call request": describe_message(message)}}
 
 
 @pytest.mark.parametrize(
@@ -44,13 +44,24 @@ def record(base=BaseModel, **changes):
         ({"count": (str, ...)}, "other values of [].count"),
         ({"count": (int | None, None)}, "null"),
         ({"kind": (Literal["a", "b", "c"], "a")}, "=c"),
-        ({"kind": (Literal["a"], "a")}, "=b"),
         ({"names": (list[str], [])}, "other limits of [].names"),
-        ({"size": (int, ...)}, "requires [].size"),
     ],
 )
 def test_breaks_are_noticed(changes, keyword):
     [text] = breaks(record(), record(**changes))
+    assert keyword in text
+
+
+@pytest.mark.parametrize(
+    ("changes", "keyword"),
+    [
+        ({"kind": (Literal["a"], "a")}, "=b"),
+        ({"size": (int, ...)}, "requires [].size"),
+        ({"names": None}, "refuses"),
+    ],
+)
+def test_message_of_a_site_must_stay_readable(changes, keyword):
+    [text] = breaks(record(ApiModel, "uplink"), record(ApiModel, "uplink", **changes))
     assert keyword in text
 
 
@@ -61,6 +72,6 @@ def test_new_field_with_a_default_breaks_only_a_closed_message():
     assert "refuses" in text
 
 
-def test_call_may_be_added_but_not_removed():
-    assert [*breaks({"calls": {}}, record())] == []
-    assert [*breaks(record(), {"calls": {}})] == ["calls: call request is gone"]
+def test_call_may_be_removed_but_no_request_of_a_site():
+    assert [*breaks({"calls": {}}, record()), *breaks(record(), {"calls": {}})] == []
+    assert [*breaks(record(group="uplink"), {"uplink": {}})] == ["uplink: call request is gone"]

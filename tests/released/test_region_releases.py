@@ -1,34 +1,27 @@
-"""A region of an earlier release with today's central server, and the reverse."""
+"""A region with the code of the last release works with today's central server."""
 
-from contextlib import suppress
 from urllib.parse import urljoin
 
 import pytest
 from testlib.recorder_harness import wait_until
-from testlib.released_code import released_python
+from testlib.released_code import PEERS, released_python
 from testlib.running_kilocam import POLL_S, between
 from tests.fakes.running_region import running_region
 from tests.fakes.whole_api import ok
+from tests.released.peers import VERSIONS
+
+from kilocam.sites.receiving.version_check import TRIAL_REPORTS
 
 pytestmark = pytest.mark.timeout(600)
-RELEASE = "7f4599aa"
 CAMERA = "/v1/cameras/north-cam0"
-_LATER_PATH = "/v1/cameras/{id}/corrections"
 
 
-@pytest.fixture(scope="module", params=["north", pytest.param("centre", marks=pytest.mark.full)])
-def older(request):
-    """Which of the two runs the released code."""
-    return request.param
-
-
-@pytest.fixture(scope="module")
-def region(older, tmp_path_factory):
-    python = released_python(RELEASE, tmp_path_factory.mktemp("release"))
-    with running_region(**{f"{older}_python": python}) as running:
-        for name in ("centre", "north"):
-            paths = getattr(running, name).get_json("/v1/openapi.json")["paths"]
-            assert (_LATER_PATH in paths) == (name != older)
+@pytest.fixture(scope="module", params=VERSIONS)
+def region(request, tmp_path_factory):
+    python = released_python(PEERS[request.param], tmp_path_factory.mktemp("release"))
+    with running_region(north_python=python) as running:
+        paths = running.north.get_json("/v1/openapi.json")["paths"]
+        assert "/v1/site/camera-ids" not in paths, "this is not the released code"
         running.wait_followed()
         yield running
 
@@ -100,11 +93,6 @@ def test_event_is_listed_found_and_counted(region, horse):
         assert "north-cam0" in str(whole(user.get(path))), path
 
 
-def test_later_operation_is_refused(region, older):
-    answer = region.user.get(f"{CAMERA}/corrections")
-    assert (answer.status_code, "upgrade" in answer.text) == (404, older == "north")
-
-
 def test_rule_and_saved_search_notify_once(region, horse):
     for rule in ("lawn", "search"):
         [message] = region.inbox(rule)
@@ -117,21 +105,9 @@ def test_rule_and_saved_search_notify_once(region, horse):
         assert whole(region.user.post("/v1/notification-previews", json=given))["messages"] == 1
 
 
-@pytest.mark.parametrize("older", ["north"], indirect=True)
-def test_older_region_checks_a_whole_condition_or_nothing(region):
-    user, rules = (
-        region.user,
-        {"red": {"colours": ["red"]}, "no-dog": {"excluded_classes": ["dog"]}},
-    )
-    for name, rule in rules.items():
-        given = {"name": name, "classes": ["sheep"], **rule}
-        saved = ok(user.put(f"/v1/notification-rules/{name}", json=given))
-        assert saved["outdated_regions"] == ([] if name == "red" else ["north"])
+def test_region_stays_accepted_once_its_version_is_judged(region):
+    def report_count():
+        return len(region.centre.lines("POST /v1/site/report 200"))
 
-    def notifies():
-        region.see("sheep")
-        with suppress(TimeoutError):  # the region may not have had the rule yet
-            return wait_until(lambda: region.inbox("red"), 3, "this sheep", every_s=POLL_S)
-
-    wait_until(notifies, 120, "a notification")
-    assert region.inbox("no-dog") == []
+    wait_until(lambda: report_count() > TRIAL_REPORTS + 2, 120, "more reports", every_s=POLL_S)
+    assert whole(region.user.get("/v1/events?camera=north-cam0"))["items"]

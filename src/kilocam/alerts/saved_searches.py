@@ -16,7 +16,7 @@ from kilocam.alerts.masked_alerts import drop_hidden_alerts
 from kilocam.alerts.match import Match
 from kilocam.alerts.matcher import Matcher
 from kilocam.alerts.old_searches import repair_old_searches
-from kilocam.alerts.search_rows import Origin, parse_search, search_columns, search_key
+from kilocam.alerts.search_rows import Origin, parse_search, search_key, search_values
 from kilocam.alerts.types import Alert, AlertReference, SavedSearch, reference_from_row
 from kilocam.alerts.watch_cache import WatchCache
 from kilocam.core import now_us
@@ -99,7 +99,7 @@ class SavedSearchStore:
                     f"there are {MAX_SAVED_SEARCHES} saved searches already: remove one first"
                 )
             key = search_key(self._origin, search.name)
-            saved = await transaction.fetchval(_SQL["save"], tenant, key, *search_columns(search))
+            saved = await transaction.fetchval(_SQL["save"], tenant, key, *search_values(search))
         if not saved:
             raise InvalidEventRequest(describe_taken_name(search.name))
         return replace(search, created_us=now_us()), True
@@ -108,7 +108,7 @@ class SavedSearchStore:
         """Give the search with this name another condition; its alerts stay."""
         key = search_key(self._origin, search.name)
         async with event_transaction(self._database, tenant) as transaction:
-            await transaction.execute(_SQL["change"], tenant, key, *search_columns(search))
+            await transaction.execute(_SQL["change"], tenant, key, *search_values(search))
 
     async def replace_all(self, tenant: str, wanted: Sequence[SavedSearch]) -> None:
         """Have exactly these searches; those that stay the same keep their alerts."""

@@ -1,16 +1,16 @@
 -- name: save
 -- Saves a search; returns nothing if the name is taken.
-insert into saved_search (tenant, name, query, cameras, labels, words, phrases, zones, has_checked_words,
-  plate_keys, hours, timezone, min_seconds, description, condition)
-values ($1, $2, $3, $4, $5, $6, $7, $8, true, $9, $10, $11, $12, $13, $14)
+insert into saved_search (tenant, name, query, labels, description, condition,
+  cameras, words, phrases, plate_keys, has_checked_words)
+values ($1, $2, $3, $4, $5, $6, '{}', '', '{}', '{}', true)
 on conflict (tenant, name) do nothing returning true;
 
 -- name: change
 -- Like `save`, for a search that exists; rows may be inserted and deleted, but not updated.
 with old as (delete from saved_search where tenant = $1 and name = $2 returning created, since)
-insert into saved_search (tenant, name, query, cameras, labels, words, phrases, zones, has_checked_words,
-  plate_keys, hours, timezone, min_seconds, description, condition, created, since)
-select $1, $2, $3, $4, $5, $6, $7, $8, true, $9, $10, $11, $12, $13, $14, created, since from old;
+insert into saved_search (tenant, name, query, labels, description, condition,
+  cameras, words, phrases, plate_keys, has_checked_words, created, since)
+select $1, $2, $3, $4, $5, $6, '{}', '', '{}', '{}', true, created, since from old;
 
 -- name: can_find
 -- Whether some of these words are not too common for full-text search.
@@ -28,11 +28,11 @@ where not exists (select from saved_search where tenant = $1);
 select count(*) || '/' || coalesce(sum(xmin::text::bigint), 0) from saved_search where tenant = $1;
 
 -- name: saved
--- All searches of a tenant; `released` has the columns of those that earlier releases saved.
+-- All searches of a tenant; `columns` is for rows without a condition.
 select name, json_build_object(
   'name', name, 'origin', origin, 'query', query, 'since', since, 'condition', condition,
   'created_us', (extract(epoch from created) * 1000000)::bigint,
-  'released', case when condition is null then json_build_object(
+  'columns', case when condition is null then json_build_object(
     'cameras', cameras, 'labels', labels, 'words', words, 'patterns', phrases, 'zones', zones,
     'plate_keys', coalesce(plate_keys[:1], '{}'), 'hours', hours, 'timezone', timezone,
     'min_seconds', min_seconds, 'description', description) end)::text as text

@@ -1,28 +1,24 @@
 """How a saved search is stored in the table `saved_search`."""
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Literal
 
 from pydantic import TypeAdapter
 
-from kilocam.alerts.condition import CONDITION_VERSION
+from kilocam.alerts.condition import CONDITION_VERSION, Condition
 from kilocam.alerts.match import Watch
-from kilocam.alerts.released_searches import (
-    ReleasedSearch,
-    from_released,
-    released_part,
-    to_released,
-)
+from kilocam.alerts.search_columns import SearchColumns, condition_of_columns
 from kilocam.alerts.types import SavedSearch
 from kilocam.alerts.watch_cache import Json, parse_condition
 from kilocam.events.errors import InvalidEventRequest
+from kilocam.events.search.lexicon import CYCLIST
+from kilocam.events.search.query_parser import labels_of_class
 
 Origin = Literal["local", "central", "rule"]
 """A user of this server; the central server of this region; a rule with a description."""
 _PREFIXES: dict[Origin, str] = {"local": "", "central": "\x1e", "rule": "\x1frule/"}
 """They keep equal names of several origins apart. The database derives `origin` from them."""
-_NO_TEXT = r"\m\M"
-_RELEASED = TypeAdapter(ReleasedSearch)
+_COLUMNS = TypeAdapter(SearchColumns)
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -40,28 +36,20 @@ def search_key(origin: Origin, name: str) -> str:
     return _PREFIXES[origin] + name
 
 
-def search_columns(search: SavedSearch) -> list[object]:
+def search_values(search: SavedSearch) -> list[object]:
     """The values for the query `save`, after tenant and key.
 
-    A server of an earlier release reads only its own columns. If they cannot hold the condition,
-    they get a phrase that no text has, so that the server does not fire on half of it.
+    Labels and description also have columns of their own, because other queries read them.
     """
-    old = to_released(search) or replace(released_part(search), patterns=(_NO_TEXT,), plate_keys=())
-    condition = search.condition.model_dump(mode="json", exclude_defaults=True)
-    return [
-        search.query,
-        list(old.cameras),
-        list(old.labels),
-        old.words,
-        list(old.patterns),
-        list(old.zones),
-        list(old.plate_keys),
-        old.hours and old.hours.model_dump(mode="json"),
-        old.timezone,
-        old.min_seconds,
-        old.description,
-        {"version": CONDITION_VERSION, **condition},
-    ]
+    given = search.condition
+    stored = {"version": CONDITION_VERSION, **given.model_dump(mode="json", exclude_defaults=True)}
+    return [search.query, wanted_labels(given), given.description, stored]
+
+
+def wanted_labels(condition: Condition) -> list[str]:
+    """The classes of a condition, with single labels in place of groups."""
+    groups = ((e,) if e == CYCLIST else labels_of_class(e) for e in condition.wanted_classes)
+    return list(dict.fromkeys(label for group in groups for label in group))
 
 
 def parse_search(row: Json) -> SearchWatch:
@@ -70,7 +58,7 @@ def parse_search(row: Json) -> SearchWatch:
     if stored := row["condition"]:
         condition = parse_condition(stored)
     else:
-        condition = from_released(_RELEASED.validate_python({**row, **row["released"]})).condition
+        condition = condition_of_columns(_COLUMNS.validate_python(row["columns"]))
     search = SavedSearch(
         name=name, query=row["query"], condition=condition, created_us=row["created_us"]
     )

@@ -40,7 +40,7 @@ _AUDITED_VALUES = frozenset({
     "id", "name", "role", "grants", "enabled", "cameras", "groups", "keep", "clip", "link",
     "expires_in", "query", "question", "mode", "masked", "dry_run", "version", "classes",
     "camera", "group", "keep_events", "keep_key_frames", "before_event", "after_event", "network",
-    "preset", "plates", "routes", "title", "timezone", "reviewed", "seen", "max_bytes", "site",
+    "preset", "plates", "routes", "title", "timezone", "seen", "max_bytes", "site",
     "event_id", "right_class", "dismissed",
     "accept_notice", "viewers_see_names", "outputs_get_names", "box_id", "state", "file_name",
     "unmasked",
@@ -96,7 +96,7 @@ class _Terms:
         writes: The tool adds something; a repeated call adds nothing. Other tools only read.
         repeats: Clients call it all the time, so the audit log notes it once in ten minutes.
         audits_itself: It stores its entry of the audit log in the transaction of its change.
-        needs_body: False if REST also takes a request without a body, as it did in a release.
+        needs_body: False if REST also takes a request without a body.
         in_header: Fields of the input that REST takes as headers, by their alias.
         accepts: Media types of the request body if it is not JSON. The input's field `body` reads
             it; all other fields are in the query.

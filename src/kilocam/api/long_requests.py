@@ -28,7 +28,7 @@ _RESPOND_ASYNC = re.compile(r"(^|,)\s*respond-async\s*($|[,;=])", re.IGNORECASE)
 
 
 class StatusResponse(JSONResponse):
-    """States of operations. The same paths keep their released answers as `application/json`."""
+    """States of operations. The same paths give their other answers as `application/json`."""
 
     media_type = "application/vnd.kilocam.operation+json"
 

@@ -134,7 +134,6 @@ class Plan(PlanPart):
         Field(description="`count` gives a number for each; with `fewest`, those without any."),
     ] = ""
     related: RelatedPart | None = None
-    # These are no `options`, because released clients know only the values above.
     ever: Annotated[bool, Field(description="Without a time, all stored events count.")] = False
     action: Annotated[
         bool, Field(description="For `event` and `summary`: what is the newest match doing?")

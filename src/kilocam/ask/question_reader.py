@@ -6,7 +6,6 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
-from kilocam.alerts.request_words import alert_condition
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.grammar.absences import without_negation
 from kilocam.ask.grammar.alerts import is_alert_request
@@ -52,7 +51,6 @@ from kilocam.events.search.query_parser import (
     parse_query,
     without_fillers,
 )
-from kilocam.events.search.vocabulary import COLOURS
 
 
 class QuestionReader:
@@ -202,17 +200,6 @@ class QuestionReader:
         query = None if self.is_request else self._parse_search(self._question.text)
         is_words = query and query.words and TEXT_AND_AUDIO_CLASSES.issuperset(query.labels)
         return query if is_words else None
-
-    def read_released_search(self, *, lacks_model: bool) -> SearchQuery | None:
-        """Return a refused alert as a search, if release 0.3.0 saved it and it can find events."""
-        question = self._question
-        query = self._parse_search(alert_condition(question.text)[0])
-        if not (question.is_search and query and query.words):
-            return None
-        if COLOURS.issuperset(query.words):
-            return query
-        is_words = not self.is_request and TEXT_AND_AUDIO_CLASSES.issuperset(query.labels)
-        return query if lacks_model and (is_words or question.has_captions) else None
 
     def _parse_search(self, text: str) -> SearchQuery | None:
         """None if it has a time, a negation or an exception, which a search would lose."""

@@ -170,8 +170,6 @@ class AskService:
                     return reading
             except InvalidEventRequest as error:
                 if not (words and are_words_meant(words, plan, error)):
-                    words = reader.read_released_search(lacks_model=isinstance(error, MissingModel))
-                if not words:
                     silent = describe_silent_regions(data.silent_regions(), ())
                     raise InvalidEventRequest(
                         join_parts(_without_examples(error), silent)

@@ -35,10 +35,6 @@ class Question:
     last_visit_us: int | None = None
     is_alert: bool = False
     """`text` is an alert, even without words such as "tell me when"."""
-    is_search: bool = False
-    """It is for `POST /v1/searches`, which also takes texts that are only searches for words."""
-    has_captions: bool = False
-    """A language model describes events, so such a search can find any word."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

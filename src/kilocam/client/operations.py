@@ -145,14 +145,6 @@ class ClientOperations:
     def add_push_device(self, *, endpoint: str, p256dh: str, auth: str) -> None:
         """Get your notifications on a device by web push."""
 
-    @operation("POST", "/v1/reviewed")
-    def mark_reviewed(self, *, events: list[str], reviewed: bool = ...) -> None:
-        """Mark events as reviewed, for yourself."""
-
-    @operation("GET", "/v1/reviewed")
-    def list_reviewed(self, *, events: str) -> schemas.ReviewedOut:
-        """Find out which of some events you have reviewed."""
-
     @operation("GET", "/v1/muted-cameras")
     def list_muted_cameras(self) -> schemas.MutedCameraList:
         """List the cameras whose notifications are off."""

@@ -105,7 +105,6 @@ class NotificationList(TypedDict):
 
 
 PushKeyOut = TypedDict("PushKeyOut", {"key": str})
-ReviewedOut = TypedDict("ReviewedOut", {"events": list[str]})
 MutedCameraList = TypedDict(
     "MutedCameraList",
     {"items": list[str], "until": dict[str, str], "next_cursor": NotRequired[None]},
@@ -538,11 +537,9 @@ class FootageLossOut(TypedDict):
     text: str
 
 
-class ImportOut(TypedDict):
-    rows: list[ImportedRow]
-    ignored_columns: list[str]
-    loss: FootageLossOut
-    notes: list[str]
+ImportOut = TypedDict(
+    "ImportOut", {"rows": list[ImportedRow], "ignored_columns": list[str], "loss": FootageLossOut}
+)
 
 
 class OperationStatus(TypedDict):
@@ -693,6 +690,7 @@ class CardFillOut(TypedDict):
         "at_site",
         "away",
         "expired",
+        "erased",
         "unknown",
     ]
     state: Literal["open", "waiting", "filled", "partly", "failed"]

@@ -81,7 +81,7 @@ tenant = $1 and ($2::text[] is null or camera = any($2))
   and ($9::text[] is null or (zones <> '{}' and zones && $9))
 
 -- name: has_attributes
--- An event fits an `AttributeFilter` ($12). Sounds of release 0.3 have their name only in `text`.
+-- An event fits an `AttributeFilter` ($12). A stored sound may have its name only in `text`.
 ($12::jsonb is null or (
   coalesce($12 -> 'sound' ? case when class = 'sound' and sound = '' then text else sound end, true)
   and coalesce($12 -> 'state_box' ? lower(state_box), true)

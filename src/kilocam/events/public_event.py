@@ -171,11 +171,6 @@ class SiteEventIn(ApiModel):
     text: Annotated[str, Field(max_length=10_000)] = ""
     description: Annotated[str, Field(max_length=10_000)] = ""
     described_by: Annotated[str, Field(max_length=200)] = ""
-
-
-class TaggedSiteEventIn(SiteEventIn):
-    """The same with the fields that a central server of release 0.3 refuses."""
-
     tags: Annotated[
         tuple[Annotated[str, Field(max_length=40)], ...], Field(max_length=MAX_EVENT_TAGS)
     ] = ()
@@ -185,11 +180,6 @@ class TaggedSiteEventIn(SiteEventIn):
     person_event: _Attribute = ""
     face: _Attribute = ""
     person_id: _Attribute = ""
-
-
-class ReadSiteEventIn(TaggedSiteEventIn):
-    """The same with the fields that a central server of release 0.4 refuses."""
-
     read_boxes: Annotated[
         tuple[Annotated[str, Field(pattern=BOX_PATTERN)], ...],
         Field(max_length=200, description="Where plate, face and tags were read, for masks."),
@@ -198,11 +188,11 @@ class ReadSiteEventIn(TaggedSiteEventIn):
 
 
 def site_event_body(shown: Mapping[str, Any], positions: Sequence[TimedBox]) -> dict[str, Any]:
-    """The JSON of `ReadSiteEventIn` from that of `EventOut`.
+    """The JSON of `SiteEventIn` from that of `EventOut`.
 
-    Empty fields are left out: they cost bandwidth, and a central server refuses unknown ones.
+    Empty fields are left out: they cost bandwidth.
     """
-    names = (field.alias or name for name, field in ReadSiteEventIn.model_fields.items())
+    names = (field.alias or name for name, field in SiteEventIn.model_fields.items())
     return {
         **{name: shown[name] for name in names if shown.get(name)},
         "text": "".join(shown["text"]),

@@ -121,7 +121,7 @@ class Event(EventAttributes):
     """Start and end of the stored event, if this is a copy with the times of one of its moves."""
 
     def __post_init__(self) -> None:
-        # Rows, sites and regions of release 0.3 have the name of a sound only as its text.
+        # A stored row may have the name of a sound only as its text.
         if self.label == SOUND and not self.sound and self.source is EventSource.ANALYSIS:
             object.__setattr__(self, "sound", self.text)
 

@@ -19,7 +19,7 @@ from kilocam.fleet.keys.address_cipher import AddressCipher
 from kilocam.fleet.types import UNSET, Assignment, Camera, CameraChange, CameraInput
 
 _RESTRICTED = "restricted"
-"""Stored beside the options, where earlier releases ignore it. No caller can set it."""
+"""Stored beside the options. No caller can set it."""
 _SQL = load_queries("kilocam.fleet")
 
 

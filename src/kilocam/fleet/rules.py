@@ -76,10 +76,7 @@ class CameraZone:
 
 
 class RuleTitle(Document):
-    """How people call the rule `CAMERA/NAME`. Events, results and alerts have only its name.
-
-    It is no part of the definition, because earlier releases refuse unknown fields there.
-    """
+    """How people call the rule `CAMERA/NAME`. Events, results and alerts have only its name."""
 
     KIND = "rule title"
     MAX_COUNT = 1_000_000

@@ -32,12 +32,8 @@ _MADE = "; set edge.token to the output of `kilocam token create --role site --n
 _REMEDIES = {
     401: _MADE,
     403: _MADE,
-    404: "; edge.centre may have no path but its http.base_path, and its release must not be older",
+    404: "; edge.centre may have no path but its http.base_path, and it must be upgraded first",
 }
-
-
-class UnknownCall(OutputUnavailable):
-    """The server does not have the path: it is older, or not Kilocam."""
 
 
 class CentralClient:
@@ -161,12 +157,9 @@ class CentralClient:
         text = (
             f"{self.route.shown} answered with status {status}: {detail}{_REMEDIES.get(status, '')}"
         )
-        if status == 422 and "allow" in detail and answer.url.path.endswith("/report"):
-            text += "; if its release is older than ours, upgrade it or remove edge.allow"
         if status in PERMANENT_STATUSES:  # not 404: the server may be older, or not Kilocam
             raise OutputRefused(text)
         if status == 507:
             raise RemoteDiskFull(text)
         wait = answer.headers.get("retry-after", "")
-        error = UnknownCall if status == 404 else OutputUnavailable
-        raise error(text, wait_us=parse_retry_after(wait, self._clock.wall_us()))
+        raise OutputUnavailable(text, wait_us=parse_retry_after(wait, self._clock.wall_us()))

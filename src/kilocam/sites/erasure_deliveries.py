@@ -15,12 +15,11 @@ from kilocam.core import HOUR_US, KilocamError, RetryDelay, now_us
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.api_model import Ids, Micro
 from kilocam.fleet.documents import Document, DocumentStore
-from kilocam.sites.central_client import CentralClient, UnknownCall
+from kilocam.sites.central_client import CentralClient
 
 _log = logging.getLogger(__name__)
 DELIVER_EVERY_S = 2.0
 _FAILURE_VALID_S = 120.0
-TOO_OLD = "its release is too old for this: upgrade it"
 
 
 class RemainingCopy(BaseModel):
@@ -118,8 +117,8 @@ async def report_erasures(documents: DocumentStore, tenant: str, central: Centra
         body = {"erasure": delivery.erasure.model_dump(mode="json")}
         try:
             return ErasureReceipt.model_validate(await central.post("/v1/site/erasures", body))
-        except UnknownCall, ValidationError:
-            raise KilocamError(TOO_OLD) from None
+        except ValidationError:
+            raise KilocamError("its answer is not valid: check edge.centre") from None
 
     retry = RetryDelay(_log, "reporting erasures to the central server", first_s=1, longest_s=10)
     deliver = partial(deliver_erasures, documents, tenant, "central", send)

@@ -9,7 +9,7 @@ from kilocam.core.database import TenantDatabase
 from kilocam.core.settings import Settings
 from kilocam.fleet import FleetNotFound, FleetUnavailable
 from kilocam.fleet.site_origins import load_database_id, load_used_ids, reserve_camera_id
-from kilocam.sites.central_client import CentralClient, UnknownCall
+from kilocam.sites.central_client import CentralClient
 from kilocam.sites.uplink_messages import MAX_USED_IDS
 from kilocam.sites.view_reports import REPEAT_S
 
@@ -40,8 +40,7 @@ class CameraIdReporter:
         if time.monotonic() < self._repeat_s:
             return
         with suppress(FleetNotFound, FleetUnavailable):  # live view works without the database
-            with suppress(UnknownCall):  # an older server compares nothing
-                await self._send()
+            await self._send()
             self._repeat_s = time.monotonic() + REPEAT_S
 
     async def _send(self) -> None:

@@ -118,8 +118,7 @@ class ImportReporter:
             if self._sent.get(day) == (version := hash((ranges, hours))):
                 continue
             for some in batched(ranges, _RANGES_AT_ONCE, strict=False):
-                if not await post_imports(central, some, hours=[asdict(e) for e in hours]):
-                    return
+                await post_imports(central, some, hours=[asdict(each) for each in hours])
             await self._send_coverage(central, file, ranges)
             self._sent[day] = version
 

@@ -9,6 +9,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from uuid import UUID, uuid4, uuid5
 
+from kilocam import __version__
 from kilocam.alerts.outputs.errors import OutputRefused, RemoteDiskFull
 from kilocam.core import HOUR_US, MINUTE_US, KilocamError, RetryDelay, now_us
 from kilocam.core.data_dir import DataDir
@@ -23,7 +24,7 @@ from kilocam.fleet import CameraRuleStore, DocumentStore
 from kilocam.fleet.fleet import load_cameras_without_address
 from kilocam.fleet.site_cameras import find_last_added_camera, load_switches
 from kilocam.recording.log import Archive, coverage_records
-from kilocam.sites.central_client import CentralClient, UnknownCall
+from kilocam.sites.central_client import CentralClient
 from kilocam.sites.event_deliveries import Residency
 from kilocam.sites.late_reports import FilledGapReporter, ImportReporter
 from kilocam.sites.uplink import FootageUpload, ReadRecords
@@ -95,7 +96,7 @@ class LocalSiteStatus:
             switches = await load_switches(self._database, self._tenant)
             if not any(is_on or self._has_tunnel for is_on in switches.values()):
                 self._switches = {}
-                # An empty list would mean "not known yet". Servers of all releases accept this one.
+                # An empty list would mean "not known yet".
                 last = await find_last_added_camera(self._database, self._tenant)
                 return _removed_cameras({last, *masks} - {""}, masks)
             if self._has_tunnel:
@@ -282,24 +283,20 @@ class SiteSync:
     async def _report(self) -> None:
         """Report cameras and footage requests; receive new requests."""
         progress = [request.progress() for request in self._requests.values()]
-        cameras = [dict(each) for each in await self._status_source.cameras()]
-        rotations = {each["id"]: each.pop("rotation") for each in cameras if "rotation" in each}
         report = {
             "machine": self._machine,
-            "cameras": cameras,
+            "version": __version__,
+            "cameras": await self._status_source.cameras(),
             "orders": progress,
-            # Not the defaults: an older central server refuses fields that it does not know.
-            **self._settings.model_dump(include={"allow", "events"}, exclude_defaults=True),
+            "allow": self._settings.allow,
+            "events": self._settings.events,
         }
         # The central server would show areas whose masks it does not know yet.
         self.masks_are_reported.clear()
         self.may_upload.clear()
         for step in self._first:
             await step()
-        if rotations:
-            report["rotations"] = rotations
-        path = "/v1/site/rotated-report" if rotations else "/v1/site/report"
-        answer = await self._central.post(path, report)
+        answer = await self._central.post("/v1/site/report", report)
         self.masks_are_reported.set()
         for request in progress:
             if request["ended"]:
@@ -388,6 +385,5 @@ class StateReporter:
             for box in await self._store.boxes(self._tenant)
         ]
         if (news := boxes and (boxes, now_us() // MINUTE_US)) != self._sent:
-            with suppress(UnknownCall):  # an older server follows the events
-                await self._central.post("/v1/site/states", {"boxes": boxes})
+            await self._central.post("/v1/site/states", {"boxes": boxes})
             self._sent = news

@@ -6,8 +6,7 @@ most. Requested footage goes before automatic uploads.
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Sequence
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Self
 from uuid import uuid4
@@ -18,10 +17,9 @@ from kilocam.core import KilocamError, now_us
 from kilocam.core.cache import Cache
 from kilocam.core.failures import LastingFailure
 from kilocam.events.imported_ranges import ImportedRange
-from kilocam.events.kinds.event_attributes import ATTRIBUTES
 from kilocam.recording.log import MAX_CLOCK_AHEAD_US, FootageLocked
 from kilocam.recording.log.scratch_key import ScratchKey
-from kilocam.sites.central_client import CentralClient, UnknownCall
+from kilocam.sites.central_client import CentralClient
 
 _log = logging.getLogger(__name__)
 _TUNNEL_POLL_S, _BUSY_POLL_S = 1.0, 0.2
@@ -31,10 +29,6 @@ _LONGEST_US = 120_000_000
 """Maximum footage of one event; for longer events the time around the best picture."""
 _REMEMBERED = 1000
 _LOSS_SHOWN_S = 3600.0
-_ASK_AGAIN_S = 600.0
-_READ_FIELDS = {"found_by", "read_boxes"}
-_LATER_ATTRIBUTES = ATTRIBUTES.keys() - {"colours", "plate"}
-"""Those that release 0.3 does not have."""
 
 ReadRecords = Callable[[str, int, int], Iterator[bytes]]
 """Yields a camera's footage of [from, to) as records of the log; blocking."""
@@ -48,13 +42,9 @@ def _report_loss(task: str, error: KilocamError) -> None:
 
 async def post_imports(
     central: CentralClient, ranges: Iterable[ImportedRange], **content: object
-) -> bool:
-    """False if the central server is too old. It would notify of such events, so it gets none."""
-    try:
-        await central.post("/v1/site/imports", {"ranges": [e._asdict() for e in ranges], **content})
-    except UnknownCall:
-        return False
-    return True
+) -> None:
+    """Send imported times with their `events` or `hours`; such events notify nobody."""
+    await central.post("/v1/site/imports", {"ranges": [e._asdict() for e in ranges], **content})
 
 
 class FootageUpload:
@@ -136,7 +126,6 @@ class CentralEventOutput(_CentralOutput):
         self._report_views = report_views
         self._central = central
         self._masks_reported = masks_reported
-        self._is_older_until_s = 0.0
 
     async def pace(self) -> None:
         """Look for events more often while video fills the link, which makes each request slow."""
@@ -154,45 +143,14 @@ class CentralEventOutput(_CentralOutput):
         if self._report_views is not None:
             await self._report_views()
         try:
-            await self._send_read([dict(each.body) for each in items if not each.imported])
+            if live := [dict(each.body) for each in items if not each.imported]:
+                await self._central.post("/v1/site/events", {"events": live})
             if ranges := {each.imported for each in items if each.imported}:
-                await self._send_read([dict(each.body) for each in items if each.imported], ranges)
+                imported = [dict(each.body) for each in items if each.imported]
+                await post_imports(self._central, ranges, events=imported)
         except OutputRefused as error:  # the delivery soon gives that event up
             _report_loss("sending events to the central server", error)
             raise
-
-    async def _send_read(
-        self, events: Sequence[dict[str, object]], ranges: Collection[ImportedRange] = ()
-    ) -> None:
-        """An older central server gets the events without their models and places of reading."""
-        now_s = asyncio.get_running_loop().time()
-        # Nearly all events have a model, so each would cross the link twice. Masks need the places.
-        wanted = {"read_boxes"} if now_s < self._is_older_until_s else _READ_FIELDS
-        if any(wanted & each.keys() for each in events):
-            with suppress(UnknownCall):
-                content = {"events": events, "ranges": [each._asdict() for each in ranges]}
-                await self._central.post("/v1/site/read-events", content)
-                return
-            self._is_older_until_s = now_s + _ASK_AGAIN_S
-        events = [{k: v for k, v in each.items() if k not in _READ_FIELDS} for each in events]
-        if ranges:
-            await post_imports(self._central, ranges, events=events)
-        else:
-            await self._send(events)
-
-    async def _send(self, events: Sequence[dict[str, object]]) -> None:
-        """An older central server gets the events without the attributes that it refuses."""
-        if any(each.keys() & _LATER_ATTRIBUTES for each in events):
-            with suppress(UnknownCall):
-                await self._central.post("/v1/site/tagged-events", {"events": events})
-                return
-        plain = [
-            {k: v for k, v in each.items() if k not in _LATER_ATTRIBUTES}
-            for each in events
-            if "state_box" not in each  # it would take a state for an object that stays all day
-        ]
-        if plain:
-            await self._central.post("/v1/site/events", {"events": plain})
 
 
 class CentralFootageOutput(_CentralOutput):
@@ -236,7 +194,7 @@ class CentralFootageOutput(_CentralOutput):
         del after
         for item in items:
             wanted = self._wanted(item)
-            if wanted is None or (item.imported and not await post_imports(self._central, ())):
+            if wanted is None:
                 continue
             if self._under_way is None or self._under_way[0] != wanted:
                 upload = FootageUpload(self._file)

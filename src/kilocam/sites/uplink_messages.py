@@ -10,7 +10,7 @@ from kilocam.alerts.outputs.home_assistant.interfaces import SiteBoxState
 from kilocam.core.settings.site import SiteAllowance, SiteEventMode
 from kilocam.core.types.api_model import ApiModel, Ids, Micro
 from kilocam.core.types.rotation import Rotation
-from kilocam.events.public_event import ReadSiteEventIn, SiteEventIn, TaggedSiteEventIn
+from kilocam.events.public_event import SiteEventIn
 from kilocam.events.state_boxes.store import MAX_BOXES
 from kilocam.fleet.views.history import MAX_CHANGES, MOVING
 
@@ -42,6 +42,7 @@ class SiteCameraIn(ApiModel):
         list[dict[str, Any]] | None,
         Field(max_length=64, description="Masks and blurs. Null: unknown at the moment."),
     ] = None
+    rotation: Annotated[Rotation, Field(description="Of the picture that `hides` is for.")] = 0
 
 
 class OrderProgress(ApiModel):
@@ -65,20 +66,11 @@ class SiteReport(SiteMessage):
     """The state of a site."""
 
     machine: Annotated[UUID, Field(description="Random id of the machine.")]
+    version: Annotated[str, Field(max_length=40, description="Its version of Kilocam.")] = ""
     cameras: Annotated[Sequence[SiteCameraIn], Field(max_length=2000)]
-    # A site gets 100 orders at most, but one of an earlier release also reports cancelled ones.
     orders: Annotated[tuple[OrderProgress, ...], Field(max_length=2000)] = ()
     allow: Annotated[SiteAllowance, Field(description="The site's `edge.allow`.")] = "none"
     events: Annotated[SiteEventMode, Field(description="The site's `edge.events`.")] = "send"
-
-
-class RotatedSiteReport(SiteReport):
-    """It has a path of its own: a server that ignored the rotations would misplace masks."""
-
-    rotations: Annotated[
-        dict[Ids, Rotation],
-        Field(max_length=10_000, description="By camera: of the picture that `hides` is for."),
-    ]
 
 
 def _check_arrival(changes: _TimedViews) -> _TimedViews:
@@ -171,12 +163,6 @@ class SiteEvents(SiteMessage):
     events: Annotated[list[SiteEventIn], Field(max_length=500)]
 
 
-class TaggedSiteEvents(SiteMessage):
-    """Events of a site, of which some have tags."""
-
-    events: Annotated[list[TaggedSiteEventIn], Field(max_length=500)]
-
-
 class ImportedRangeIn(ApiModel):
     """Footage from files without a gap, within one UTC day."""
 
@@ -190,11 +176,5 @@ class SiteImports(SiteMessage):
     """Imported footage of a site, with events and analysed windows of it."""
 
     ranges: Annotated[tuple[ImportedRangeIn, ...], Field(max_length=500)] = ()
-    events: Annotated[tuple[TaggedSiteEventIn, ...], Field(max_length=500)] = ()
+    events: Annotated[tuple[SiteEventIn, ...], Field(max_length=500)] = ()
     hours: Annotated[tuple[HourIn, ...], Field(max_length=10_000)] = ()
-
-
-class ReadSiteEvents(SiteImports):
-    """Events with the places at which they were read. With `ranges`, they are of imports."""
-
-    events: Annotated[tuple[ReadSiteEventIn, ...], Field(max_length=500)] = ()

@@ -6,7 +6,7 @@ import time
 from kilocam.core import CameraKey
 from kilocam.fleet import FleetNotFound, FleetUnavailable
 from kilocam.fleet.views.store import ViewStore
-from kilocam.sites.central_client import CentralClient, UnknownCall
+from kilocam.sites.central_client import CentralClient
 
 REPEAT_S = 600.0
 """What has not changed is sent again, because the central server may have restored a backup."""
@@ -44,8 +44,4 @@ class ViewReporter:
             "confirmed": history.confirmed,
             "masks_us": masks_us,
         }
-        try:
-            await self._central.post("/v1/site/views", views)
-        except UnknownCall:
-            if history.turned_away(masks_us):  # an older server would show what these masks hide
-                raise
+        await self._central.post("/v1/site/views", views)

@@ -2,7 +2,7 @@
 
 import random
 from collections import Counter
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import UTC
 from functools import cache
 
@@ -14,8 +14,8 @@ from kilocam.alerts.condition import ALL_HOURS
 from kilocam.alerts.match import Watch
 from kilocam.alerts.matcher import Matcher
 from kilocam.alerts.notifications import NotificationRule, Presence
-from kilocam.alerts.released_searches import ReleasedSearch, to_released
 from kilocam.alerts.saved_searches import SavedSearchStore
+from kilocam.alerts.search_columns import SearchColumns
 from kilocam.core.ids import EventSource, make_timed_id
 from kilocam.core.types.active_hours import ActiveHours
 from kilocam.core.types.object_classes import OBJECT_GROUPS
@@ -144,13 +144,18 @@ def plate_keys(key):
     return (key, *sorted(near_keys(key))) if key else ()
 
 
+@dataclass(frozen=True, kw_only=True)
+class StoredSearch(SearchColumns):
+    name: str
+    created_us: int
+
+
 def make_search(rng, name):
     groups = some(rng, ["person", "car", "vehicle", "animal", "unknown", "cyclist", "speech"], 0.6)
     labels = tuple(dict.fromkeys(e for group in groups for e in OBJECT_GROUPS.get(group, [group])))
     hours = make_hours(rng)
-    search = ReleasedSearch(
+    search = StoredSearch(
         name=name,
-        query=name,
         cameras=some(rng, CAMERAS, 0.97),
         labels=labels,
         words=one(rng, WORDS, 0.3),
@@ -260,7 +265,7 @@ async def test_ten_thousand_events_and_conditions_give_the_same_matches(env):
             )
 
         converted = await store.list_searches("default")
-        assert {each.name: to_released(each) for each in converted} == searches
+        assert {each.name for each in converted} == searches.keys()
         watches = [
             Watch(name=e.name, condition=e.condition, since_us=e.created_us) for e in converted
         ]

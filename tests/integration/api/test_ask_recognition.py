@@ -10,7 +10,6 @@ from tests.integration.alerts.notifications.test_regions import linked
 
 from kilocam.core import format_time
 from kilocam.events.kinds.state_boxes import StateExample
-from kilocam.sites.calls.camera_ids import to_site
 
 __all__ = ["ida", "linked", "missing_models"]
 pytestmark = pytest.mark.asyncio
@@ -87,19 +86,3 @@ async def test_viewer_learns_neither_names_nor_who_is_enrolled(linked, north):
     answer = str(await ask(viewer, "who was there?"))
     assert "Bob" not in answer
     assert "stranger" not in answer
-
-
-async def test_older_region_gives_no_other_sound_and_is_named(north, ida, monkeypatch):
-    calls = north.stores.regions.calls
-    del calls["list_abilities"], calls["list_state_boxes"]
-
-    def without_attributes(value, site):
-        if isinstance(value, dict) and "scope" in value:
-            del value["scope"]["wanted"]["attributes"]
-        return to_site(value, site)
-
-    monkeypatch.setattr("kilocam.sites.calls.region_calls.to_site", without_attributes)
-    assert await cited(ida, "did glass break?") == ["breaking glass"]
-    answer = await ask(ida, "any sirens at north?")
-    assert (answer["verdict"], answer["silent_regions"]) == ("cannot tell", [])
-    assert "upgrade" in answer["doubt"]

@@ -104,7 +104,7 @@ TABLE = [
         get_account change_password propose_code_key set_code_key prepare_passkey add_passkey
         remove_passkey
         list_notification_rules remove_notification_rule send_test_notification list_notifications
-        acknowledge_notifications get_push_key add_push_device mark_reviewed list_reviewed"""),
+        acknowledge_notifications get_push_key add_push_device"""),
     (PEOPLE | {"screen"}, VIEWERS, "get_snapshot get_streams get_still"),
     (PEOPLE, VIEWERS, "get_timeline get_adjacent_event search_area get_analysis_details"),
     (PEOPLE, VIEWERS, "list_unanalysed"),

@@ -384,10 +384,6 @@ async def test_open_question_is_answered_in_its_region_unless_that_is_older(twin
         given = {"event": await find_handle(client, "south-gate"), "question": "what does he wear"}
         assert "is walking" in text_of(await client.call_tool("look", given))
         assert "is walking" in text_of(await client.call_tool("look", moment))
-        monkeypatch.delitem(twins.linked.sites["south"].api.stores.regions.calls, "ask_look")
-        older = await client.call_tool("look", given)
-    assert "needs an upgrade" in text_of(older)
-    assert pictures_of(older)
     assert vision.prompts == ["What does he wear?", "Was it sunny?"]
     plan = {"intent": "summary", "action": True, "cameras": ["south-gate"]}
     assert "is walking" in ok(await centre.admin().post("/v1/ask", json={"plan": plan}))["answer"]

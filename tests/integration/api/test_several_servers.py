@@ -14,6 +14,7 @@ from prometheus_client import CollectorRegistry
 from testlib.nats import Server
 from testlib.postgres import SECRETS
 from testlib.postgres import Installation as Database
+from tests.fakes import linked_sites
 from tests.fakes.whole_api import PASSWORD, SPAN, WholeApi, ok, store_ten_seconds
 from tests.integration.api.routes.test_media_links import segment_link
 
@@ -36,8 +37,6 @@ from kilocam.run.roles.api.stores import open_stores
 
 pytestmark = pytest.mark.asyncio
 VIEWER = Principal(tenant="default", role=Role.VIEWER, subject="link/viewer")
-LEASE = """insert into health_checker values ('default', 'old', $1::text::timestamptz)
-on conflict (tenant) do update set until = excluded.until"""
 LOCK_CONNECTIONS = """select count(*) from pg_stat_activity
 where datname = current_database() and application_name = 'kilocam-lock'
   and state = 'idle' and query like 'select%'"""
@@ -296,23 +295,18 @@ async def test_sites_first_token_and_health_checks_are_shared(pair) -> None:
     assert (await b.stores.fleet.tokens.find_token(renewed)).id != made.id
 
 
-async def test_one_server_checks_health_and_gives_way_to_one_of_an_earlier_release(pair) -> None:
+async def test_one_server_checks_health_at_a_time(pair) -> None:
     a, b, _ = pair
     first, second = a.application.notifications, b.application.notifications
     running = [asyncio.create_task(first.run())]
     try:
-        await until(lambda: first.checks_health("default"))
+        await linked_sites.until(first.checks_health)
         running.append(asyncio.create_task(second.run()))
         await until(lambda: has_lock_connections(a, 2))
-        assert not await second.checks_health("default")
+        assert not second.checks_health()
         running[0].cancel()
-        await until(lambda: second.checks_health("default"))
-        assert not await first.checks_health("default")
-
-        for until_, checks in (("infinity", False), ("-infinity", True)):
-            async with a.stores.database.for_tenant("default") as transaction:
-                await transaction.execute(LEASE, until_)
-            assert await second.checks_health("default") is checks
+        await linked_sites.until(second.checks_health)
+        assert not first.checks_health()
     finally:
         for task in running:
             task.cancel()

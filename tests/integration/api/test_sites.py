@@ -16,6 +16,7 @@ from testlib.postgres import Installation, PostgresServer
 from tests.fakes.long_calls import long_calls
 from tests.fakes.mounted_routes import mount_endpoints
 
+from kilocam import __version__
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.authentication import CallerAuthenticator
@@ -41,6 +42,7 @@ from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.receiving.fetches import FootageFetches
 from kilocam.sites.receiving.receiver import SiteReceiver
 from kilocam.sites.receiving.sharing import SiteCameraStatuses
+from kilocam.sites.receiving.version_check import TRIAL_REPORTS
 
 pytestmark = pytest.mark.asyncio
 S = 1_000_000
@@ -102,6 +104,7 @@ async def gateway(postgres: PostgresServer, tmp_path: Path) -> AsyncIterator[Gat
                 AsyncMock(return_value=7 * DAY),
                 peers=ApiPeers(),
                 directory=SiteDirectory(database),
+                regions=Regions(),
             )
         ).register(catalogue)
         long = long_calls(database, fleet, tmp_path)
@@ -131,11 +134,27 @@ def _event(camera: str, at_us: int = 0) -> dict[str, Any]:
     }
 
 
-async def test_rotation_of_a_camera_arrives_only_at_its_own_path(gateway: GatewayFixture) -> None:
-    report = _report("gate", hides=[]) | {"rotations": {"gate": 90}}
+async def test_site_that_is_too_old_is_refused_until_its_upgrade(gateway: GatewayFixture) -> None:
     async with await gateway.client("north") as north:
-        assert (await north.post("/v1/site/report", json=report)).status_code == 422
-        assert (await north.post("/v1/site/rotated-report", json=report)).is_success
+        report = _report("gate") | {"run": str(uuid4()), "version": "0.4.0"}
+        refusal = await north.post("/v1/site/report", json=report)
+        assert (refusal.status_code, "upgrade the site" in refusal.text) == (426, True)
+        report |= {"run": str(uuid4()), "version": __version__}
+        assert (await north.post("/v1/site/report", json=report)).is_success
+
+
+@pytest.mark.parametrize(("sends_states", "status"), [(True, 200), (False, 426)])
+async def test_site_without_a_version_must_report_its_state_boxes(
+    gateway: GatewayFixture, sends_states: bool, status: int
+) -> None:
+    machine = str(uuid4())
+    async with await gateway.client("north") as north:
+        for masks in [None] * TRIAL_REPORTS + [[]] * TRIAL_REPORTS:  # None: it has no database
+            report = _report("gate", machine=machine, hides=masks)
+            assert (await north.post("/v1/site/report", json=report)).is_success
+        if sends_states:
+            assert (await north.post("/v1/site/states", json={"boxes": []})).is_success
+        assert (await north.post("/v1/site/report", json=report)).status_code == status
 
 
 async def test_site_changes_only_its_own_cameras(gateway: GatewayFixture) -> None:

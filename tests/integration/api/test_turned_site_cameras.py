@@ -16,7 +16,7 @@ from kilocam.fleet.access import added_turns
 from kilocam.fleet.access.added_masks import adding_masks
 from kilocam.fleet.views.history import MOVING
 from kilocam.fleet.views.store import ViewStore
-from kilocam.sites.central_client import CentralClient, UnknownCall
+from kilocam.sites.central_client import CentralClient
 from kilocam.sites.view_reports import ViewReporter
 
 pytestmark = pytest.mark.asyncio
@@ -108,19 +108,6 @@ async def test_history_that_ends_on_the_way_is_refused(linked):
     headers = {"Authorization": f"Bearer {site.settings.token}"}
     answer = await linked.centre.client().post("/v1/site/views", json=views, headers=headers)
     assert answer.status_code == 422
-
-
-async def test_older_central_server_is_refused_only_for_masks_of_the_site(api):
-    store, older = ViewStore(api.stores.database), AsyncMock()
-    older.post.side_effect = UnknownCall("status 404")
-    await store.change(GATE, lambda history: history.replace(changes=VISIT))
-    reporter = ViewReporter(store, "default", older, "machine")
-    for _ in range(2):
-        await reporter.report()
-    assert older.post.await_count == 1
-    await api.stores.fleet.rules.put("default", "gate", "window", MASK, actor="a")
-    with pytest.raises(UnknownCall):
-        await reporter.report()
 
 
 async def test_unknown_history_hides_all():

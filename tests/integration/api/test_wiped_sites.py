@@ -11,7 +11,7 @@ from kilocam.alerts.outputs.errors import OutputUnavailable
 from kilocam.core import SystemClock
 from kilocam.core.settings import CameraSettings
 from kilocam.fleet.site_origins import SiteOrigin, SiteReplaced
-from kilocam.sites.central_client import CentralClient, UnknownCall
+from kilocam.sites.central_client import CentralClient
 from kilocam.sites.id_reports import CameraIdReporter
 from kilocam.sites.site_sync import SiteSync
 
@@ -85,11 +85,3 @@ async def test_unchanged_entry_of_the_settings_file_is_the_same_camera():
     for cameras in ({"gate": "b"}, {"gate": ""}, {"yard": ""}, {"yard": "a"}):
         with pytest.raises(SiteReplaced):
             origin.follow("new", cameras, known, "token/1")
-
-
-async def test_older_central_server_is_not_asked_with_each_report(api):
-    older = AsyncMock(**{"post.side_effect": UnknownCall("status 404")})
-    reporter = CameraIdReporter(api.installation.settings, api.stores.database, older, "machine")
-    for _ in range(2):
-        await reporter.report()
-    assert older.post.await_count == 1

@@ -10,7 +10,7 @@ from kilocam.alerts.outputs.sources import _outgoing
 from kilocam.events import Event, EventFilter, SiteEventStore
 from kilocam.events.columns import load_event_queries
 from kilocam.events.kinds.event_attributes import ATTRIBUTES, UNSEARCHED_ATTRIBUTES
-from kilocam.events.public_event import ReadSiteEventIn, event_out, site_event_body
+from kilocam.events.public_event import SiteEventIn, event_out, site_event_body
 from kilocam.fleet.names.known_names import PERSON_KIND
 from kilocam.sites.receiving.receiver import _site_event
 
@@ -69,7 +69,7 @@ async def test_each_attribute_reaches_search_api_and_central_server(
     sent_on = _outgoing("default", event)
     shown = {**sent_on.body, "read_boxes": sent_on.read_boxes}
     positions = await env.queries.object_positions("default", event.id)
-    sent = ReadSiteEventIn.model_validate(site_event_body(shown, positions))
+    sent = SiteEventIn.model_validate(site_event_body(shown, positions))
     async with env.database.for_tenant("other") as transaction:  # it keeps only enrolled people
         enrol = "insert into document values ('other', $1, $2, '{}')"
         await transaction.execute(enrol, PERSON_KIND, values["person_id"])
@@ -79,7 +79,6 @@ async def test_each_attribute_reaches_search_api_and_central_server(
 
 
 async def test_site_sends_no_empty_attribute(env: EventsFixture) -> None:
-    """An older central server refuses the names that it does not know."""
     await env.windows.write(make_result(0, make_contribution(0, 0)))
     [event] = (await env.queries.events("default", EventFilter())).items
     body = site_event_body(event_out(event).model_dump(by_alias=True), ())

@@ -81,6 +81,7 @@ def _receiver(env: FleetFixture) -> tuple[SiteReceiver, SiteCameraStatuses, Call
         nothing,
         peers=ApiPeers(),
         directory=SiteDirectory(env.database),
+        regions=nothing,
     )
     principal = Principal(tenant="default", role=Role.SITE, subject="token/1", name="north")
     return receiver, states, Caller(tenant="default", principal=principal)
@@ -111,10 +112,8 @@ async def test_masks_of_both_servers_follow_the_rotation_at_the_site(env: FleetF
     machine, corner = uuid4(), ((0.0, 0.0), (0.3, 0.0), (0.3, 0.1))
     mask = {"kind": "mask", "polygon": [*map(list, corner)]}
     for rotation in (0, 90, 270):
-        gate = SiteCameraIn(id="gate", hides=[rotate_rule(mask, rotation)])
-        await receiver.report(
-            caller, SiteReport(machine=machine, cameras=[gate]), {"gate": rotation}
-        )
+        gate = SiteCameraIn(id="gate", hides=[rotate_rule(mask, rotation)], rotation=rotation)
+        await receiver.report(caller, SiteReport(machine=machine, cameras=[gate]))
         if not rotation:
             await env.fleet.rules.put("default", "north-gate", "own", mask, actor="a")
         hidden = await env.fleet.rules.masks("default", "north-gate")

@@ -21,11 +21,6 @@ test("a typed question mark ends nothing", () => {
   assert.deepEqual(read("#/search?q=who came?&camera=gate"), ["search", "", { q: "who came?", camera: "gate" }]);
 });
 
-test("released addresses lead to Review and Search", () => {
-  assert.deepEqual(read("#/events/"), ["review", "", {}]);
-  assert.deepEqual(read("#/events?q=bus"), ["search", "", { q: "bus" }]);
-});
-
 test("values come back as they were written, and empty ones go", () => {
   location.hash = "#/search?class=car&span=60";
   const q = "a+b & c=d? #1 100% שער";

@@ -97,7 +97,7 @@ test("several ranges are a schedule", () => {
 });
 
 test("an import that stands still says that it waits", (context) => {
-  const status = { id: "a", exact_kind: "import_footage", state: "running", progress: 0.2 };
+  const status = { id: "a", kind: "import_footage", state: "running", progress: 0.2 };
   assert.equal(waitingText(status), "");
   const later = Date.now() + 31_000;
   context.mock.method(Date, "now", () => later);

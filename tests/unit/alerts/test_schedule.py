@@ -1,4 +1,4 @@
-"""Weekly schedules: their ranges, the sun, and what earlier releases get of them."""
+"""Weekly schedules: their ranges, the sun, and regions that do not know them."""
 
 from datetime import date
 from zoneinfo import ZoneInfo
@@ -8,8 +8,6 @@ import pytest
 from kilocam.alerts.absence.quiet_times import Timetable
 from kilocam.alerts.condition import Condition, check_condition
 from kilocam.alerts.notifications import NotificationRule
-from kilocam.alerts.released_searches import to_released
-from kilocam.alerts.types import SavedSearch
 from kilocam.alerts.watch_cache import known_fields
 from kilocam.core import ConfigError, Span, parse_time
 from kilocam.core.schedules.sun import locate_zone, sun_times_s
@@ -79,19 +77,16 @@ def test_hours_beside_a_schedule_are_refused():
         check_condition(Condition(schedule=SHOP, hours={"days": [1]}))
 
 
-def test_earlier_release_checks_all_of_a_schedule_or_nothing():
+def test_region_checks_all_of_a_schedule_or_nothing():
     old = frozenset(Condition.model_fields) - {"schedule"}
     rules = [
         NotificationRule(id=name, name=name, owner="user/1", **times)
         for name, times in {"one": {"hours": {"days": [1]}}, "shop": {"schedule": SHOP}}.items()
     ]
     view = RegionView(groups={}, timezone="Europe/Berlin")
-    for vocabulary in (Vocabulary(), Vocabulary(version=1, fields=old)):
-        plan = make_plan(vocabulary, view, rules, [])
-        assert [plan.lacks(each) for each in rules] == [False, True]
+    plan = make_plan(Vocabulary(version=1, fields=old), view, rules, [])
+    assert [plan.lacks(each) for each in rules] == [False, True]
     assert view.resolve(rules[1]).timezone == "Europe/Berlin"
     known_fields(rules[0].plain_condition().model_dump(), old)
     with pytest.raises(ConfigError, match="schedule"):
         known_fields(rules[1].plain_condition().model_dump(), old)
-    condition = Condition(classes=["car"], schedule=SHOP)
-    assert to_released(SavedSearch(name="a", query="", condition=condition)) is None

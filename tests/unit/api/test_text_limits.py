@@ -110,7 +110,7 @@ def test_schemas_of_tools_are_short_and_keep_every_field():
 
 def test_texts_up_to_a_larger_limit_pass():
     for operation in describe_api()[1]:
-        if operation.name in ("tell_events", "add_passkey", "list_events", "list_reviewed"):
+        if operation.name in ("tell_events", "add_passkey", "list_events"):
             schema = operation.takes.model_json_schema()
             limits = []
             for limit, place in texts(_tool(operation).input_schema, schema):

@@ -129,15 +129,14 @@ def test_invalid_setting_is_reported_with_its_name(
     assert "\n" not in line
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-32"])
-def test_file_with_a_byte_order_mark_is_read(tmp_path: Path, encoding: str) -> None:
+def test_file_with_a_byte_order_mark_is_read(tmp_path: Path) -> None:
     file = tmp_path / "kilocam.toml"
     text = '[site]\r\ntimezone = "Europe/Berlin"\r\n[mail]\r\nuser = "m"\r\nsecret = "x"\r\n'
-    file.write_bytes(text.encode(encoding))
+    file.write_bytes(text.encode("utf-8-sig"))
     assert load_settings(file).site.timezone == "Europe/Berlin"
 
 
-@pytest.mark.parametrize("encoding", ["latin-1", "utf-16-le"])
+@pytest.mark.parametrize("encoding", ["latin-1", "utf-16", "utf-16-le"])
 def test_file_in_another_encoding_is_refused(tmp_path: Path, encoding: str) -> None:
     file = tmp_path / "kilocam.toml"
     file.write_bytes('[storage]\npath = "/Aufträge"\n'.encode(encoding))

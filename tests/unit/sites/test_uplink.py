@@ -3,18 +3,18 @@
 import asyncio
 import errno
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
 from pathlib import Path
 from typing import Any, cast
-from unittest.mock import AsyncMock, call
+from unittest.mock import AsyncMock
 
 import pytest
 
+from kilocam import __version__
 from kilocam.alerts.outputs.errors import OutputRefused
 from kilocam.alerts.outputs.interfaces import OutgoingEvent
 from kilocam.core import SystemClock, now_us
 from kilocam.core.settings import EdgeSettings
-from kilocam.sites.central_client import CentralClient, UnknownCall
+from kilocam.sites.central_client import CentralClient
 from kilocam.sites.site_sync import SiteSync
 from kilocam.sites.uplink import CentralEventOutput, CentralFootageOutput
 
@@ -188,10 +188,10 @@ async def test_upload_ends_when_its_order_is_cancelled(tmp_path: Path) -> None:
 
 
 @pytest.mark.asyncio
-async def test_site_with_defaults_reports_only_the_released_fields(tmp_path: Path) -> None:
+async def test_report_names_the_version(tmp_path: Path) -> None:
     centre = AsyncMock(**{"post.return_value": {"orders": []}})
     await _site_sync(centre, None, tmp_path)._report()
-    assert centre.post.call_args.args[1].keys() == {"machine", "cameras", "orders"}
+    assert centre.post.call_args.args[1]["version"] == __version__
 
 
 @pytest.mark.asyncio
@@ -224,42 +224,6 @@ async def test_refused_footage_of_the_future_holds_up_nothing(tmp_path: Path) ->
     assert central.upload_part.await_count == 1
     with pytest.raises(OutputRefused):
         await footage.deliver([_event("car", 10, 11)], "")
-
-
-@pytest.mark.asyncio
-async def test_older_central_server_gets_no_states() -> None:
-    centre, reported = AsyncMock(), asyncio.Event()
-    centre.post.side_effect = [UnknownCall("status 404"), None]
-    reported.set()
-    state = replace(_event("state", 1, 2), body={"id": "1", "state_box": "gate"})
-    await CentralEventOutput(centre, reported).deliver([state], "")
-    assert [each.args[0] for each in centre.post.await_args_list] == ["/v1/site/tagged-events"]
-
-
-@pytest.mark.asyncio
-async def test_older_central_server_gets_events_without_tags() -> None:
-    centre, reported = AsyncMock(), asyncio.Event()
-    centre.post.side_effect = [UnknownCall("status 404"), None]
-    reported.set()
-    tagged = replace(_event("person", 1, 2), body={"id": "1", "tags": ["vest"]})
-    await CentralEventOutput(centre, reported).deliver([tagged], "")
-    assert centre.post.await_args_list == [
-        call("/v1/site/tagged-events", {"events": [tagged.body]}),
-        call("/v1/site/events", {"events": [{"id": "1"}]}),
-    ]
-
-
-@pytest.mark.asyncio
-async def test_rotations_are_reported_at_their_own_path(tmp_path):
-    class TurnedStatus(EmptySiteStatus):
-        async def cameras(self):
-            return [{"id": "yard"}, {"id": "gate", "rotation": 90}]
-
-    centre = AsyncMock(**{"post.return_value": {"orders": []}})
-    await SiteSync(centre, TurnedStatus(), None, tmp_path, "machine")._report()
-    path, report = centre.post.call_args.args
-    assert (path, report["rotations"]) == ("/v1/site/rotated-report", {"gate": 90})
-    assert report["cameras"] == [{"id": "yard"}, {"id": "gate"}]
 
 
 @pytest.mark.asyncio

@@ -41,7 +41,7 @@ class Fit:
     event: Event
     times: Sequence[Span]
     verdict: bool | None = None
-    """Whether its picture fits the description; None: not checked, as by an older region."""
+    """Whether its picture fits the description; None if that was not checked."""
 
 
 @dataclass(frozen=True, slots=True)

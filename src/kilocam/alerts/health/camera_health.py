@@ -66,7 +66,7 @@ class CameraHealthMonitor:
         statuses: the reports of the recorders.
         tenants: lists the tenants.
         footage: reads a camera's timeline.
-        is_checker: whether this server checks a tenant now.
+        is_checker: whether this server is the one that checks now.
         region_faults: the lasting faults that the regions of a tenant have reported.
         clock: the time.
     """
@@ -78,7 +78,7 @@ class CameraHealthMonitor:
         *,
         tenants: Callable[[], Awaitable[Sequence[str]]],
         footage: ReadFootage,
-        is_checker: Callable[[str], Awaitable[bool]],
+        is_checker: Callable[[], bool],
         region_faults: Callable[[str], Sequence[CameraFault]],
         clock: Clock | None = None,
     ) -> None:
@@ -148,7 +148,7 @@ class CameraHealthMonitor:
         for tenant in tenants:
             try:
                 await self._read_lasting(tenant)
-                if await self._is_checker(tenant):
+                if self._is_checker():
                     await self._check_tenant(tenant, statuses)
                     await self._report_turned_away(tenant, statuses)
                 else:

@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
@@ -68,7 +68,7 @@ class HealthService:
         fleet: Fleet,
         clock: Clock,
         *,
-        is_checker: Callable[[str], Awaitable[bool]],
+        is_checker: Callable[[], bool],
     ) -> None:
         self._cameras = cameras
         self._system = system
@@ -141,7 +141,7 @@ class HealthService:
                 await starts.save(self._fleet.documents)
 
     async def _publish(self, tenant: str, report: HealthReport) -> None:
-        if await self._is_checker(tenant):
+        if self._is_checker():
             published = PublishedProblems.of(tenant, report, self._clock.wall_us())
             if published != await self._fleet.documents.get_or(tenant, PublishedProblems()):
                 await self._fleet.documents.put(tenant, published)

@@ -1,6 +1,6 @@
 """Notifications for users about events and about the problems that Health shows.
 
-Owns: notification rules, each user's inbox and reviewed events, web push, Apprise.
+Owns: notification rules, each user's inbox, web push, Apprise.
 Never does: tell a user more than the user may see in the page.
 Start reading at: `rules.py`, `stored_rules.py`, then `service.py`.
 """

@@ -1,4 +1,4 @@
-"""Stores notifications, groups them, and remembers the events that each user has reviewed."""
+"""Stores the notifications of each user, and groups them."""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -114,10 +114,6 @@ class Inbox:
         """End the attempts to send the notifications of a rule."""
         await self._run("cancel", tenant, rule)
 
-    async def is_health_check_leased(self, tenant: str) -> bool:
-        """Whether an API server of 0.1.0, which takes no lock, checks the tenant's cameras now."""
-        return bool(await self._run("is_health_check_leased", tenant))
-
     async def newest(
         self, tenant: str, user: Principal, before: int | None, limit: int, about: str | None = None
     ) -> list[Notification]:
@@ -135,22 +131,12 @@ class Inbox:
         await self._run("acknowledge", tenant, owner, ids)
 
     async def prune(self, tenant: str) -> None:
-        """Delete notifications after 30 days, and marks of reviewed events after 90."""
+        """Delete notifications after 30 days."""
         await self._run("prune", tenant)
 
     async def clear(self, tenant: str, owner: str) -> None:
-        """Delete the notifications and marks of a user."""
+        """Delete the notifications of a user."""
         await self._run("clear", tenant, owner)
-
-    async def mark_reviewed(
-        self, tenant: str, owner: str, events: Sequence[str], *, reviewed: bool
-    ) -> None:
-        """Set or remove a user's mark on events."""
-        await self._run("mark_reviewed" if reviewed else "unmark_reviewed", tenant, owner, events)
-
-    async def reviewed(self, tenant: str, owner: str, events: Sequence[str]) -> list[str]:
-        """Those of `events` that a user has marked."""
-        return [row["event"] for row in await self._run("reviewed", tenant, owner, events)]
 
     async def _run(self, query: str, tenant: str, *values: object) -> list[Row]:
         return await fetch_tenant_rows(self._database, _SQL[query], tenant, *values)

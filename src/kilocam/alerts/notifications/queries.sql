@@ -13,10 +13,6 @@ where tenant = $1 and kind = 'notification rule' order by id;
 select pg_advisory_xact_lock(hashtext('notification rule'), lock) from (
   select distinct hashtext($1 || '/' || rule) as lock from unnest($2::text[]) rule order by 1) locks;
 
--- name: is_health_check_leased
--- Whether an API server of 0.1.0 checks the cameras of a tenant. Only those write this table.
-select true from health_checker where tenant = $1 and until >= now();
-
 -- name: count_once
 -- Those keys that their rules have not counted before.
 insert into notified (tenant, rule, key, is_fault)
@@ -92,19 +88,6 @@ with counted as (
   delete from reviewed_event where tenant = $1 and at < now() - interval '90 days'
 )
 delete from notification where tenant = $1 and at < now() - interval '30 days';
-
--- name: mark_reviewed
--- A user has reviewed events.
-insert into reviewed_event (tenant, owner, event) select $1, $2, unnest($3::text[])
-on conflict do nothing;
-
--- name: unmark_reviewed
--- Undo it.
-delete from reviewed_event where tenant = $1 and owner = $2 and event = any($3);
-
--- name: reviewed
--- Those of some events that a user has reviewed.
-select event from reviewed_event where tenant = $1 and owner = $2 and event = any($3);
 
 -- name: clear
 -- Delete the rows of a removed user.

@@ -178,11 +178,9 @@ class NotificationService:
         matches = await self.searches.matcher.match(tenant, rules, events, from_us=oldest_us)
         return [(rules.by_name[e.watch.name].condition, match_occurrence(e)) for e in matches]
 
-    async def checks_health(self, tenant: str) -> bool:
-        """Whether this API server is the one that looks for the faults of a tenant now."""
-        if self.health_lock is None:
-            return True
-        return self.health_lock.is_held and not await self.inbox.is_health_check_leased(tenant)
+    def checks_health(self) -> bool:
+        """Whether this API server is the one that looks for faults now."""
+        return self.health_lock is None or self.health_lock.is_held
 
     async def check_health(self, tenant: str) -> None:
         """Apply the rules to the present problems."""

@@ -101,7 +101,6 @@ class TenantHome:
         masks = await rules.masks_by_camera(tenant) if self._has_masked_pictures else {}
         sites = await self._sites.sites(tenant)
         in_regions = {camera for site in sites if site.events == "stay" for camera in site.cameras}
-        at_sites = {camera for site in sites for camera in site.cameras}
         silent = await self._fleet.cameras_without_address(tenant)
         named = [each for each in await self._fleet.camera_names(tenant) if each.id not in silent]
         audio = await self._events.unanalysed_audio(tenant, [each.id for each in named])
@@ -109,7 +108,6 @@ class TenantHome:
         people = await self._people.load_for_outputs(tenant, unmasked=self._stream.unmasked)
         senders = {site.name: site.cameras for site in sites if site.events == "send"}
         for report in await documents.list(tenant, ReportedStates, [*senders]) if senders else ():
-            at_sites -= senders[report.id]
             is_fresh = now_us() - report.at_us <= STALE_US
             for box in report.boxes:
                 if (camera := f"{report.id}-{box.camera}") in senders[report.id]:
@@ -123,7 +121,6 @@ class TenantHome:
                 is_muted=each.id in muted,
                 masks=masks.get(each.id, ()),
                 is_in_region=each.id in in_regions,
-                is_at_site=each.id in at_sites,
                 boxes=tuple(boxes[each.id]),
                 has_audio=bool(audio[each.id]),  # its live range is never finished
                 last_parcel=parcels.get(each.id),

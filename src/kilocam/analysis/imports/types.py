@@ -18,7 +18,7 @@ SHORT_US = 120_000_000
 _MIN_PART_US, _MAX_PART_US, _PART_COUNT = 120_000_000, 300_000_000, 8
 """At each border, the tracker starts anew among those who stay, so there are few."""
 _SHORT_PART_US = 40_000_000
-"""For an import that 0.4.0 has begun, because its checkpoint has the number of a part."""
+"""For a stored checkpoint that has the number of a part, but not the length of the parts."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -18,7 +18,7 @@ from kilocam.fleet.names.known_names import KnownNames
 
 PAGE_SIZE = 500
 SWITCHED_OFF = "switched off"
-"""The `detail` of a gap in which the camera was switched off; the released causes cannot grow."""
+"""The `detail` of a gap in which the camera was switched off."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -34,7 +34,7 @@ class ImportClient:
     def __init__(self, hosts: Callable[[], Mapping[str, AskHost]]) -> None:
         self._hosts = hosts
         self._able = ""
-        """The host that answered last. One of an older release refuses shifts, and seems away."""
+        """The host that answered last. It is asked first."""
 
     async def largest_upload(self, tenant: str) -> int:
         """The size of the largest file for which a machine has room."""

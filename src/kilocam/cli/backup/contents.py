@@ -26,9 +26,6 @@ from kilocam.core.database import HOME
 from kilocam.core.files import write_atomic
 
 FORMAT = 3
-_FORMAT_WITHOUT_SHARDS = 2
-_FORMAT_WITHOUT_DUMP = 1
-"""Older versions read these. They would ignore a dump, and report success."""
 ABOUT = "backup.json"
 
 
@@ -64,9 +61,8 @@ class Backup:
 
 def write_description(backup: Backup) -> None:
     """Declare a backup complete; raises `OSError`."""
-    plain = _FORMAT_WITHOUT_SHARDS if backup.dump else _FORMAT_WITHOUT_DUMP
     about = {
-        "format": FORMAT if backup.shards else plain,
+        "format": FORMAT,
         "kilocam": __version__,
         "shards": backup.shards,
         "made": backup.made,

@@ -98,8 +98,6 @@ def add(
     body |= {name: value for name, value in fields.items() if value not in (None, "")}
     if same_camera:
         body["same_camera"] = True
-    if body["transport"] == "auto":  # the default, which a server of an earlier release refuses
-        del body["transport"]
     added = client.call("POST", "/v1/cameras", query={"tenant": tenant}, body=body)
     click.echo(f"camera {added['id']} is added: {added['url']}")
 
@@ -157,9 +155,7 @@ def show(
 ) -> None:
     """Show the settings and the state of the camera ID."""
     found = client.call("GET", f"/v1/cameras/{id}", query={"tenant": tenant})
-    streams = None
-    if "record" in found:  # a server of an earlier release has neither
-        streams = client.call("GET", f"/v1/cameras/{id}/streams", query={"tenant": tenant})
+    streams = client.call("GET", f"/v1/cameras/{id}/streams", query={"tenant": tenant})
     if as_json:
         click.echo(json.dumps(found | {"streams": streams}))
         return
@@ -167,8 +163,7 @@ def show(
     for name, value in {**found, **status}.items():
         if value not in (None, "", {}):
             click.echo(f"{name:15} {one_line(value)}")
-    if streams is not None:
-        click.echo("\n".join(["", *stream_lines(streams)]))
+    click.echo("\n".join(["", *stream_lines(streams)]))
 
 
 @camera.command(epilog="\b\nExample:\n  kilocam camera remove yard")

@@ -38,7 +38,7 @@ def search(
     body = {name: value for name, value in wanted.items() if value not in (None, [])}
     answer = client.call("POST", "/v1/search", query={"tenant": tenant}, body=body)
     found = answer["items"]
-    unmatched = answer.get("unmatched")  # missing in answers of older servers
+    unmatched = answer["unmatched"]
     if answer.get("from") or answer.get("to"):
         click.echo(
             f"searched from {answer['from'] or 'the first'} to {answer['to'] or 'now'}", err=True
@@ -66,8 +66,8 @@ def _describe_face(item: Mapping[str, Any]) -> str:
 
 
 def _describe_plate(item: Mapping[str, Any]) -> str:
-    """`Any`: JSON. Answers of older servers have no plates."""
-    names = [each["name"] or each["list_name"] for each in item.get("known_plates", ())]
+    """`Any`: JSON."""
+    names = [each["name"] or each["list_name"] for each in item["known_plates"]]
     remarks = ", ".join([*names, *(["near match"] if item.get("plate_match") == "near" else [])])
     plate = f", plate {item['plate']}" if item.get("plate") else ""
     return f"{plate} ({remarks})" if remarks else plate

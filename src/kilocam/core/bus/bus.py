@@ -47,8 +47,6 @@ from kilocam.core.tasks import supervise
 _BUSY_S = 0.05
 _CHECK_SUBJECT = "gops.probe"
 """Test messages, stored with the window references; no consumer reads them."""
-_OLD_CHECK_SUBJECT = "gops.check"
-"""The same of releases that know only one machine."""
 
 _log = logging.getLogger(__name__)
 
@@ -299,15 +297,6 @@ class Bus:
         for spec in STREAMS:
             if spec.name != DEAD_LETTERS_STREAM and age_us < spec.max_age_s * 1e6:
                 await purge_old_messages(self._connection, spec.name, now_us - age_us)
-
-    async def last_check_of_old_release(self) -> StreamPosition | None:
-        """Moves every 10 s while a release that knows only one machine uses the server.
-
-        Raises:
-            BusUnavailable: the server cannot be reached.
-        """
-        found = await read_backlog(self._connection, WINDOWS_STREAM, _OLD_CHECK_SUBJECT, None)
-        return None if found is None else found.upto
 
     # Values and leases
 

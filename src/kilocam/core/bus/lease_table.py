@@ -19,7 +19,7 @@ _WEIGHT = " weight="
 class LeaseValue:
     """The value of both kinds of keys: a holder and a growing number.
 
-    Release 0.2.0 refuses further fields. So a holder's own key has its weight after the name.
+    In a holder's own key, `holder` has the weight after the name: `NAME weight=4`.
     """
 
     holder: str
@@ -40,7 +40,7 @@ class LeaseEntry:
 class _Seen:
     revision: int
     at: float
-    weight: int | None = None
+    weight: int
 
 
 class LeaseTable:
@@ -101,7 +101,7 @@ class LeaseTable:
         seen = self._holders.get(holder)
         if seen is None or seen.revision < revision:
             text = value.holder.partition(_WEIGHT)[2]
-            weight = int(text) if text.isdecimal() else None
+            weight = int(text) if text.isdecimal() else 1
             self._holders[holder] = _Seen(revision, time.monotonic(), weight)
 
     def _note_lease(self, partition: int, value: LeaseValue, revision: int) -> None:
@@ -119,8 +119,8 @@ class LeaseTable:
         value = LeaseValue(f"{holder}{_WEIGHT}{weight}", self._renewals)
         await self._bucket.put(f"holder.{holder}", value)
 
-    def live_weights(self) -> dict[str, int | None]:
-        """The holders that have renewed in time; those of release 0.2.0 have no weight."""
+    def live_weights(self) -> dict[str, int]:
+        """The weight of each holder that has renewed in time."""
         since = time.monotonic() - self._ttl_s
         return {name: seen.weight for name, seen in self._holders.items() if seen.at > since}
 

@@ -31,7 +31,7 @@ from kilocam.core.background import align_pause, run_together
 from kilocam.core.bus.errors import BusConflict, BusUnavailable, RevisionConflict
 from kilocam.core.bus.fair_shares import ShareClaim, divide_partitions
 from kilocam.core.bus.key_value import KeyValueChange, KeyValueStore, KeyValueSynced
-from kilocam.core.bus.lease_table import DIVIDED, NOBODY, LeaseEntry, LeaseTable, LeaseValue
+from kilocam.core.bus.lease_table import NOBODY, LeaseEntry, LeaseTable, LeaseValue
 from kilocam.core.bus.partition_division import DIVIDE_ABOVE, PartitionDivision
 from kilocam.core.ids import subpartitions_of
 from kilocam.core.tasks import supervise
@@ -114,7 +114,6 @@ class LeaseSet:
         self._held: dict[int, _Held] = {}
         self._synced = False
         self._valid_until = -math.inf
-        self._has_renewed_division = False
         self._changes: list[LeaseChange] = []
         self._changed = asyncio.Event()
         self._tasks: asyncio.Task[None] | None = None
@@ -197,11 +196,9 @@ class LeaseSet:
             await asyncio.sleep(self._ttl_s / 4)
 
     async def _renew(self) -> None:
-        sent, is_divided = time.monotonic(), self._division.is_in_use
+        sent = time.monotonic()
         await self._table.renew(self._me, self._weight)
-        if is_divided:
-            await self._table.renew(DIVIDED, self._weight)
-        self._valid_until, self._has_renewed_division = sent + self._ttl_s, is_divided
+        self._valid_until = sent + self._ttl_s
 
     async def _decide_often(self) -> None:
         while True:
@@ -217,8 +214,6 @@ class LeaseSet:
         await table.remove_predecessor()
         weights = table.live_weights() | {self._me: self._weight}
         division.decide(weights)
-        if division.is_wanted and not self._has_renewed_division:
-            await self._renew()
         held = [partition for partition in self._held if partition in division.partitions]
         fair = (
             self._fair_share(weights, len(held)) if len(weights) > 1 else len(division.partitions)
@@ -231,7 +226,7 @@ class LeaseSet:
         await self._give_up_strays()
         await table.forget_dead({*weights, *table.count_by_holder(division.partitions)})
 
-    def _fair_share(self, weights: Mapping[str, int | None], held_count: int) -> int:
+    def _fair_share(self, weights: Mapping[str, int], held_count: int) -> int:
         partitions = self._division.partitions
         counts = {**self._table.count_by_holder(partitions), self._me: held_count}
         names = sorted(weights)

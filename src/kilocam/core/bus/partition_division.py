@@ -6,8 +6,6 @@ D2  A partition is divided only while it is free, by compare-and-set.
 D3  To join it again, a holder takes all its subpartitions, frees the partition, and then frees
     them. Keys are watched in the order of their changes. So whoever sees these subpartitions free
     knows that the partition is whole.
-D4  Holders of subpartitions renew `DIVIDED` like a holder. Release 0.2.0 therefore leaves divided
-    partitions alone. As soon as it appears, the others join them for it.
 """
 
 import asyncio
@@ -45,32 +43,25 @@ class PartitionDivision:
         """The numbers that are to be leased."""
         return range(SUBPARTITIONS, 2 * SUBPARTITIONS) if self.is_wanted else self._whole
 
-    @property
-    def is_in_use(self) -> bool:
-        """Whether subpartitions are leased, or will be soon."""
-        return self.is_wanted or bool(self._table.entries_of(DIVIDED))
-
     def can_lease(self, partition: int) -> bool:
         """Whether a partition or subpartition may have a holder at this moment (D1)."""
         if partition in self._whole:
             return self._table.entry(partition).holder != DIVIDED
         return self._table.entry(whole_partition(partition)).holder == DIVIDED
 
-    def decide(self, weights: Mapping[str, int | None]) -> None:
+    def decide(self, weights: Mapping[str, int]) -> None:
         """Decide by the live holders. Between the two limits, the state of most partitions wins."""
         is_divided = 2 * len(self._table.entries_of(DIVIDED)) > PARTITIONS
-        is_wanted = (
-            len(self._whole) == PARTITIONS
-            and None not in weights.values()
-            and len(weights) > self._divide_above // (2 if is_divided else 1)
+        is_wanted = len(self._whole) == PARTITIONS and len(weights) > self._divide_above // (
+            2 if is_divided else 1
         )
         if is_wanted != self.is_wanted:
             self.is_wanted = is_wanted
             _log.info("%d analysts share %d partitions", len(weights), len(self.partitions))
 
-    async def change_free_partitions(self, weights: Mapping[str, int | None]) -> None:
+    async def change_free_partitions(self, weights: Mapping[str, int]) -> None:
         """Divide or join partitions that their holders have released. Each holder does some."""
-        names = sorted(name for name, weight in weights.items() if weight is not None)
+        names = sorted(weights)
         entries = map(self._table.entry, self._whole[names.index(self._me) :: len(names)])
         if self.is_wanted:
             free = [each for each in entries if each.holder not in (DIVIDED, *weights)]
@@ -80,7 +71,7 @@ class PartitionDivision:
             divided = [each for each in entries if each.holder == DIVIDED]
             await asyncio.gather(*(self._join(each, weights) for each in divided))
 
-    async def _join(self, whole: LeaseEntry, weights: Mapping[str, int | None]) -> None:
+    async def _join(self, whole: LeaseEntry, weights: Mapping[str, int]) -> None:
         """D3; the caller then frees what is in its name without being held."""
         parts = [self._table.entry(number) for number in subpartitions_of(whole.partition)]
         if any(part.holder in weights for part in parts):

@@ -10,8 +10,7 @@ GRAPHICS_ACCELERATORS: tuple[Accelerator, ...] = ("openvino-gpu", "cuda", "tenso
 DecoderDevices = tuple[tuple[str, str], ...]
 """Pairs of a codec and the device that decodes it, by FFmpeg's names."""
 DEVICES_FILE = "analysis-devices.json"
-"""In `DATA/run`: the accelerator in use, and a text about the decoders. The model status has no
-room for them, because machines of earlier releases refuse new fields."""
+"""In `DATA/run`: the accelerator in use, and a text about the decoders."""
 
 
 def with_accelerator(command: Sequence[str], accelerator: Accelerator) -> tuple[str, ...]:

@@ -106,7 +106,7 @@ class KnownPlates:
     entries: Sequence[KnownPlate] = ()
     inactive_keys: Annotated[frozenset[str], Field(exclude=True)] = frozenset()
     """Of plates outside their period: they are no misreading of a plate that is near them. Regions
-    do not get these, because release 0.3.0 refuses the field."""
+    do not get these."""
 
     def find(self, plate: str) -> Sequence[KnownPlate]:
         """The entries of this plate; if it has none, those of plates that are near it."""

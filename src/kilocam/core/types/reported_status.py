@@ -54,7 +54,7 @@ class ReportedCameraStatus:
     """The state of the sub stream; empty if the camera has one stream."""
     sub_problem: str = ""
     cause: str = ""
-    """Why it is not recorded, as a `GapCause`. Sites and older recorders do not tell."""
+    """Why it is not recorded, as a `GapCause`. Sites do not tell."""
 
 
 class CameraStatusSource(Protocol):

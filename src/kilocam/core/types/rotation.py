@@ -80,8 +80,8 @@ class RotationHistory:
 class RotatedMask(tuple[Point, ...]):
     """The corners of a mask in the present picture of a camera that has or had a rotation.
 
-    The masks of other cameras are plain tuples. In JSON it is an object, which a release without
-    rotations refuses.
+    The masks of other cameras are plain tuples. In JSON it is an object, so that no reader takes
+    it for one of them.
     """
 
     history: RotationHistory

@@ -42,7 +42,7 @@ class StorageReport(Report):
     """Why footage goes, or will go, earlier than promised."""
     thinning_problem: str = ""
     room_bytes: int = 0
-    """The capacity without a size limit; 0 from earlier releases."""
+    """The capacity without a size limit."""
     size_in_settings: int | None = None
     rates: tuple[tuple[CameraRetention, float], ...] = ()
     """Bytes a second of the cameras that are alike."""

@@ -83,8 +83,7 @@ def thin_positions(
     """Reduce positions to `MAX_POSITIONS`, spread evenly.
 
     The first, the last and that with the highest score are always included. If the best picture is
-    another one, or could be after rounding, its position is included twice. Servers of earlier
-    releases accept that, but would refuse a new field.
+    another one, or could be after rounding, its position is included twice.
     """
     scores = [round(each.score, SITE_SCORE_DIGITS) for each in positions]
     highest = max(range(len(positions)), key=scores.__getitem__, default=0)

@@ -90,12 +90,12 @@ class MachineReport(SharedValue):
     """It has cameras, and none of them has sent anything for some seconds."""
     unreachable: tuple[str, ...] = ()
     """Machines whose footage server it cannot reach."""
-    encrypts: bool | None = None
-    """Its `storage.encrypt`; None from versions that do not report it."""
+    encrypts: bool = False
+    """Its `storage.encrypt`."""
     uncopied: UncopiedFootage | None = None
     """The footage that only it has; None while that is unknown."""
-    outputs: tuple[str, ...] | None = None
-    """`tenant/name` of each output in its settings; None from versions that do not report it."""
+    outputs: tuple[str, ...] = ()
+    """`tenant/name` of each output in its settings."""
     failures: tuple[FailureReport, ...] = ()
     """The lasting failures of its processes, for Health."""
     not_ready: tuple[str, ...] = ()

@@ -1,6 +1,5 @@
 """The state and the problems of each machine, as people read them."""
 
-import re
 from collections import Counter
 from collections.abc import Iterator
 from typing import Literal
@@ -8,6 +7,7 @@ from typing import Literal
 from pydantic import BaseModel, ConfigDict
 
 from kilocam.core.failures import FailureReport
+from kilocam.core.versions import is_too_old, version_key
 from kilocam.fleet.machines.records import (
     PROTOCOL,
     MachineReport,
@@ -61,7 +61,7 @@ def describe_machines(view: MachinesView, own_keys: str) -> MachineStates:
     plan = view.plan or PlacementPlan(keys=own_keys)
     owned, offsets = Counter(plan.owners.values()), clock_offsets(view)
     standing_in = Counter(name for names in plan.stand_ins.values() for name in names)
-    newest = max((each.version for each in view.running().values()), key=_numbers, default="")
+    newest = max((each.version for each in view.running().values()), key=version_key, default="")
     machines = []
     for name, report in sorted(view.reports.items()):
         is_away, is_drained = view.is_away(name), view.order(name) == "drain"
@@ -136,7 +136,15 @@ def _setup_problems(
                 "cameras: copy keys.json from one of them, and restart it"
             ),
         )
-    if report.protocol != PROTOCOL:
+    if is_too_old(report.version):
+        yield (
+            "version",
+            (
+                f"machine {name} runs Kilocam {report.version}, which is too old for this "
+                f"installation, so it gets no cameras: upgrade it to {newest}"
+            ),
+        )
+    elif report.protocol != PROTOCOL:
         yield (
             "version",
             (
@@ -144,13 +152,13 @@ def _setup_problems(
                 "version, so it gets no cameras: run the same version on all machines"
             ),
         )
-    elif _numbers(report.version) < _numbers(newest):
+    elif version_key(report.version) < version_key(newest):
         yield (
             "version",
             (f"machine {name} runs Kilocam {report.version}, others run {newest}: upgrade it"),
         )
     encrypting = sorted(other for other, each in view.reports.items() if each.encrypts)
-    if encrypting and report.encrypts is False and (report.recorders or "api" in report.roles):
+    if encrypting and not report.encrypts and (report.recorders or "api" in report.roles):
         yield (
             "encryption",
             (
@@ -245,12 +253,5 @@ def _common_problems(view: MachinesView, plan: PlacementPlan) -> Iterator[tuple[
 def _unsent_outputs(view: MachinesView) -> list[str]:
     reports = view.running().values()
     sent = [each.outputs for each in reports if "streams" in each.roles]
-    if None in sent:
-        return []
-    wanted = {name for each in reports for name in each.outputs or ()}
-    return sorted(wanted.difference(*filter(None, sent)))
-
-
-def _numbers(version: str) -> tuple[int, ...]:
-    """A key for sorting; 0.5.0.dev0 comes before 0.5.0."""
-    return (*map(int, re.findall(r"[0-9]{1,9}", version)[:3]), "dev" not in version)
+    wanted = {name for each in reports for name in each.outputs}
+    return sorted(wanted.difference(*sent))

@@ -3,6 +3,7 @@
 import math
 from dataclasses import dataclass, field
 
+from kilocam.core.versions import is_too_old
 from kilocam.fleet.machines import records
 
 RENEW_S = 1.0
@@ -88,7 +89,9 @@ class MachinesView:
     def fits(self, name: str, keys: str) -> bool:
         """Whether a machine can work with this one, which has these keys."""
         report = self.reports.get(name)
-        return report is not None and (report.keys, report.protocol) == (keys, records.PROTOCOL)
+        if report is None or is_too_old(report.version):
+            return False
+        return (report.keys, report.protocol) == (keys, records.PROTOCOL)
 
     def order(self, name: str) -> str:
         """`drain`, `remove` or nothing."""

@@ -79,7 +79,7 @@ class PlateList(Document):
     plates: Mapping[str, str] = {}
     """The name of each plate without a period; it may be empty."""
     limited: tuple[PlateEntry, ...] = ()
-    """The plates with a period. They are apart, so that release 0.3.0 does not let them pass."""
+    """The plates with a period."""
 
     @property
     def entries(self) -> list[PlateEntry]:

@@ -43,7 +43,7 @@ class OperationFiles:
         earlier = run.checkpoint.get("file")
         if earlier and not await self.files.remove(run.tenant, earlier):  # retention does not wait
             _log.warning("a store is away: delete parts of kept/%s/%s there", run.tenant, earlier)
-        id_ = prefix + secrets.token_hex(10)  # longer than the ids of earlier releases
+        id_ = prefix + secrets.token_hex(10)
         await run.save(named := NextStep({**run.checkpoint, "file": id_}))
         try:
             async with aclosing(chunks), aclosing(reported()) as source:

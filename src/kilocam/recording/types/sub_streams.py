@@ -50,11 +50,7 @@ def describe_stream(key: CameraKey) -> str:
 
 
 def to_camera_window(ref: GopRef) -> GopRef:
-    """A window of a sub stream as a window of its camera, with the codec `h264/sub` or the like.
-
-    Earlier releases refuse all messages with a further field. Of these windows they only count
-    that the codec is unknown.
-    """
+    """A window of a sub stream as a window of its camera, with the codec `h264/sub` or the like."""
     camera = ref.camera.removesuffix(SUB_STREAM_SUFFIX)
     return replace(ref, camera=camera, codec=ref.codec + _CODEC_SUFFIX)
 

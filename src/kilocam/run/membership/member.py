@@ -18,7 +18,7 @@ import psutil
 
 from kilocam import __version__
 from kilocam.core import RetryDelay
-from kilocam.core.bus import Bus, BusError, StreamPosition
+from kilocam.core.bus import Bus, BusError
 from kilocam.core.failures import FailureReport
 from kilocam.core.files import read_text_or_empty, write_atomic
 from kilocam.core.machine_list import KnownMachine
@@ -56,11 +56,6 @@ _CLOCK_WAIT_S = 8.0
 _MAX_FAILURES = 100
 _CPU_EVERY_S, _CPU_STEP = 30.0, 0.05
 """Each change of a report makes all machines check their plan."""
-_OLD_RELEASE_EVERY_S = 15.0
-_OLD_RELEASE = (
-    "a Kilocam that knows only one machine uses the queue, and the others cannot read its footage: "
-    "upgrade the machine that is missing in this list"
-)
 
 _log = logging.getLogger(__name__)
 
@@ -104,8 +99,7 @@ class MachineMember:
         self._missed_probes: dict[str, int] = {}
         self._started_s = time.monotonic()
         self._assigned_for: tuple[int, bool, bool] | None = None
-        self._is_stopping = self._has_old_release = False
-        self._old_release_check: StreamPosition | None = None
+        self._is_stopping = False
 
     def tasks(self) -> Tasks:
         """All that the process does."""
@@ -114,7 +108,6 @@ class MachineMember:
             "renewing the machine's lease": (self._renew, RENEW_S),
             "publishing the cameras of the settings file": (self._declare, 0.5),
             "following erasures": (self._follow_erasures, 1),
-            "looking for an old release": (self._find_old_release, _OLD_RELEASE_EVERY_S),
             "writing the list of machines": (self._show, 0.25),
             "reading the failures of processes": (self._read_failures, 5.0),
             "measuring the CPU load": (self._measure_cpu, _CPU_EVERY_S),
@@ -260,10 +253,6 @@ class MachineMember:
         states, known = describe_machines(view, self._keys), overview.known
         if view.is_synced:
             known = overview.with_footage(view, self._keys, self._name)
-        if self._has_old_release:
-            states = states.model_copy(
-                update={"problems": {**states.problems, "old": _OLD_RELEASE}}
-            )
         if problem := self._bus.problem or ("" if view.is_synced else "waiting for the queue"):
             text = (
                 f"{problem}. Recording continues, but no camera moves and this list is not current"
@@ -278,13 +267,6 @@ class MachineMember:
         if lease.is_held and self._stored_instance != lease.instance:
             await asyncio.to_thread(write_atomic, self._lease_file, lease.instance)
             self._stored_instance = lease.instance
-
-    async def _find_old_release(self) -> None:
-        """Such a release has no lease, so its messages are the only sign of it."""
-        await self._bus.wait_connected(_OLD_RELEASE_EVERY_S)
-        before, newest = self._old_release_check, await self._bus.last_check_of_old_release()
-        self._has_old_release = None not in (before, newest) and newest != before
-        self._old_release_check = newest
 
     async def _probe(self) -> None:
         """Find the machines that the queue reaches, and this machine does not."""

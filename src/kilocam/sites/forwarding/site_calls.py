@@ -71,7 +71,7 @@ class _SiteProblem(BaseModel):
 
 def invalid_answer(site: LinkedSite) -> Problem:
     """The problem for an answer that is not passed on."""
-    text = f"site {site.name} sent an answer that is not valid: give both servers the same release"
+    text = f"site {site.name} sent an answer that is not valid: upgrade the site"
     return Problem(502, "site", text)
 
 

@@ -28,11 +28,12 @@ from kilocam.fleet.access.peers import ApiPeers
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
 from kilocam.fleet.site_origins import SiteOrigin, SiteReplaced
 from kilocam.recording.log import tolerated_ahead_us
+from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.link_health import note_clock
 from kilocam.sites.receiving.sharing import SiteCameraStatuses, SiteSharing, SiteTurn
+from kilocam.sites.receiving.version_check import SiteTooOld, SiteVersionCheck
 from kilocam.sites.uplink_messages import (
     HourIn,
-    ReadSiteEvents,
     ReservedCameraIds,
     SiteAnswer,
     SiteCameraIds,
@@ -45,7 +46,6 @@ from kilocam.sites.uplink_messages import (
     SiteReport,
     SiteStates,
     SiteViews,
-    TaggedSiteEvents,
 )
 
 _log = logging.getLogger(__name__)
@@ -72,6 +72,7 @@ class SiteReceiver:
         *,
         peers: ApiPeers,
         directory: SiteDirectory,
+        regions: Regions,
     ) -> None:
         self._sites = sites
         self._events = event_store
@@ -79,17 +80,21 @@ class SiteReceiver:
         self._directory = directory
         self._directory_topic = peers.topic("sites", str, directory.reload)
         self._sharing = SiteSharing(statuses, sites.forget_masks, peers)
+        self._versions = SiteVersionCheck(directory.documents, regions, peers)
         self._load_keep_us = load_keep_us
         self._write_lock = asyncio.Lock()
         """Only one part at a time is written to the disk."""
 
-    async def report(
-        self, caller: Caller, given: SiteReport, rotations: Mapping[str, int] | None = None
-    ) -> SiteAnswer:
+    async def report(self, caller: Caller, given: SiteReport) -> SiteAnswer:
         """Store the report, add new cameras, and return the open requests."""
         tenant, site = caller.tenant, _site(caller)
-        rotations = {each.id: 0 for each in given.cameras} | dict(rotations or {})
-        hides = ascii([(each.id, each.hides, rotations[each.id]) for each in given.cameras])
+        try:
+            await self._versions.check(tenant, site, given)
+        except SiteTooOld:
+            await self._block_tunnel(tenant, site)
+            raise
+        rotations = {each.id: each.rotation for each in given.cameras}
+        hides = ascii([(each.id, each.hides, each.rotation) for each in given.cameras])
         masks = hashlib.sha256(hides.encode()).hexdigest()[:16]
         await self._sharing.admit(replace(_turn(caller, given), machine=given.machine, masks=masks))
         removed = {each.id: each.hides or [] for each in given.cameras if each.state == "removed"}
@@ -107,7 +112,7 @@ class SiteReceiver:
                     tenant,
                     local_ids[camera.id],
                     camera.hides,
-                    rotation=rotations[camera.id],
+                    rotation=camera.rotation,
                     actor=caller.actor,
                 )
         if given.allow != "none":  # other sites leave out the cameras that are switched off
@@ -130,7 +135,6 @@ class SiteReceiver:
             cameras=frozenset(local_ids.values()),
         )
         await self._store_terms(terms)
-        # Sites of all releases tell their time in this way.
         if newest_us := max(
             (e.last_packet_us for e in present if e.state == "recording"), default=0
         ):
@@ -146,6 +150,7 @@ class SiteReceiver:
                 problem=order.problem,
             )
         orders = await self._sites.open_requests(tenant, site)
+        self._versions.count_accepted(tenant, site, given)
         return SiteAnswer(
             orders=[
                 SiteOrderOut(
@@ -162,6 +167,12 @@ class SiteReceiver:
         if await self._directory.store(terms):
             await self._directory_topic.announce(terms.tenant)
 
+    async def _block_tunnel(self, tenant: str, site: str) -> None:
+        """Send no more requests to a refused site, whose tunnel may be open already."""
+        for terms in await self._directory.sites(tenant):
+            if terms.name == site and terms.allow != "none":
+                await self._store_terms(replace(terms, allow="none"))
+
     async def camera_ids(self, caller: Caller, given: SiteCameraIds) -> ReservedCameraIds:
         """Refuse a site whose new cameras would continue earlier ones, and name all earlier ids."""
         tenant, site, subject = caller.tenant, _site(caller), caller.principal.subject
@@ -174,10 +185,7 @@ class SiteReceiver:
                 lambda origin: origin.follow(given.database, given.cameras, known, subject),
             )
         except SiteReplaced:
-            # Its tunnel may be open already, if the site began without its database.
-            for terms in await self._directory.sites(tenant):
-                if terms.name == site and terms.allow != "none":
-                    await self._store_terms(replace(terms, allow="none"))
+            await self._block_tunnel(tenant, site)
             raise
         return ReservedCameraIds(reserved=sorted(known - given.cameras.keys()))
 
@@ -194,9 +202,7 @@ class SiteReceiver:
         )
         return Nothing()
 
-    async def events(
-        self, caller: Caller, given: SiteEvents | TaggedSiteEvents | ReadSiteEvents
-    ) -> Nothing:
+    async def events(self, caller: Caller, given: SiteEvents | SiteImports) -> Nothing:
         """Store events of a site; search, rules and outputs include them."""
         names, is_storable = await self._admit(caller, given)
         storable = [
@@ -253,10 +259,6 @@ class SiteReceiver:
         )
         return Nothing()
 
-    async def read_events(self, caller: Caller, given: ReadSiteEvents) -> Nothing:
-        """Store them as `imports` or `events` does."""
-        return await (self.imports if given.ranges else self.events)(caller, given)
-
     async def _admit(
         self, caller: Caller, message: SiteMessage
     ) -> tuple[SiteCameraNames, Callable[[int], bool]]:
@@ -300,8 +302,8 @@ def _turn(caller: Caller, message: SiteMessage) -> SiteTurn:
 
 
 def _reported_status(camera: SiteCameraIn) -> ReportedCameraStatus:
-    figures = ReportedCameraStatus(**camera.model_dump(exclude={"id", "hides"}))
-    if figures.reason == IMPORTED_REASON:  # sent as `off`, which servers of all releases know
+    figures = ReportedCameraStatus(**camera.model_dump(exclude={"id", "hides", "rotation"}))
+    if figures.reason == IMPORTED_REASON:  # its state is `off`
         return replace(figures, state=IMPORTED_STATE)
     return replace(figures, state="at_site") if figures.state == "recording" else figures
 

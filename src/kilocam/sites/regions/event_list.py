@@ -66,8 +66,6 @@ class RegionalEventList:
         pages = {}
         for region, page in (await self._call.gather(caller, request_for, wanted.cameras)).items():
             shown = await self._cameras.redact_events(caller, split.join({region: page.events}))
-            # A region of release 0.3 does not know this filter.
-            shown = tuple(filter(wanted.accepts_attributes, shown))
             pages[region] = ResultPage(items=shown, next_cursor=page.next_cursor)
         order = PageOrder(_positions, _sort_key)
         return merge_pages(pages, split.sites.keys() - pages, order, cursor, limit)

@@ -13,6 +13,8 @@ from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions
 from kilocam.sites.regions.site_setups import copy_caller
 
+EXTENTS_CALL = "imported_extents"
+
 
 @dataclass(frozen=True, slots=True)
 class _Extents:
@@ -20,11 +22,11 @@ class _Extents:
 
 
 class ImportedTimes:
-    """A silent region, or one of an earlier release, tells none."""
+    """The times for which cameras have imported footage. A silent region tells none."""
 
     def __init__(self, ranges: ImportedRanges, regions: Regions) -> None:
         self._ranges, self._regions = ranges, regions
-        self._call = regions.share("imported_extents", Nothing, _Extents, self._extents_here)
+        self._call = regions.share(EXTENTS_CALL, Nothing, _Extents, self._extents_here)
 
     async def extents(
         self, caller: Caller, cameras: Collection[str], without_address: Collection[str]

@@ -4,7 +4,7 @@ All regions sort alike, so one position serves all. A silent region keeps its ea
 the cursor: its items come late, on the first page for which it answers, but they come once.
 
 A cursor has a position for each region: `HERE~north.THERE~south.THERE`. Without regions it is just
-this server's position, as in all releases.
+this server's position.
 """
 
 from collections.abc import Callable, Collection, Mapping, Sequence

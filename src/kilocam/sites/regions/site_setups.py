@@ -12,7 +12,7 @@ from kilocam.core import KilocamError
 from kilocam.core.cache import Cache
 from kilocam.core.types.api_model import Nothing
 from kilocam.events.visibility.picture_checks import PictureChecks
-from kilocam.fleet.access import Caller, Problem
+from kilocam.fleet.access import Caller
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import RegionCall, Regions
 from kilocam.sites.regions.camera_split import OfCamera
@@ -39,14 +39,13 @@ class SiteSetups[Item: OfCamera]:
         """A call to each site that was late; the deadline of the call ends it."""
 
     async def ask(self, caller: Caller, site: LinkedSite) -> list[Item] | None:
-        """The answer, or None; `caller` notes a silent site, but not one of an older release."""
+        """The answer, or None; `caller` notes a silent site."""
         if site.allow == "none":
             return None
         try:
             found = await self._call.at(copy_caller(caller), site, Nothing())
-        except KilocamError as error:
-            if not (isinstance(error, Problem) and error.status in (404, 501)):
-                caller.silent_regions.add(site.name)
+        except KilocamError:
+            caller.silent_regions.add(site.name)
             return None
         found = [each for each in found if each.camera in site.cameras]
         if site.events == "send":

@@ -70,11 +70,8 @@ class AllZones:
         async def ask(site: LinkedSite) -> list[CameraZone]:
             try:
                 return await self._drawn.at(caller, site, Nothing())
-            except KilocamError as error:
-                if isinstance(error, Problem) and error.status == 501:  # it lacks only this call
-                    caller.silent_regions.discard(site.name)
-                else:
-                    caller.silent_regions.add(site.name)
+            except KilocamError:
+                caller.silent_regions.add(site.name)
                 return []
 
         asked = map(ask, await self._regions.concerned(caller))

@@ -178,7 +178,7 @@ class Incidents:
         return Notes(anomalies, missing, any(e.is_analysed for _, e in answers), tuple(important))
 
     async def of_events(self, caller: Caller, asked: EventIncidents) -> dict[str, IncidentCard]:
-        """The incidents of some events, by their ids. An older region has none."""
+        """The incidents of some events, by their ids."""
         split, ids = await split_cameras(self._regions, caller), {*map(str, asked.events)}
         return {
             id_: card

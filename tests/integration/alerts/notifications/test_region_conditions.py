@@ -15,7 +15,6 @@ from kilocam.sites.regions.alerts import sent_conditions
 
 __all__ = ["linked"]
 pytestmark = pytest.mark.asyncio
-_LATER_CALLS = ("get_vocabulary", "put_conditions", "read_matches", "try_condition")
 
 
 @pytest.fixture(autouse=True)
@@ -98,10 +97,22 @@ async def test_lists_of_plates_stay_at_the_central_server(linked):
     assert await preview(ann, trigger="search", search="unknown") == (1, [])
 
 
-async def test_released_region_gets_whole_conditions_or_none(linked):
+def lack_fields(calls, *names):
+    """Let a region know no such fields of conditions; returns its calls as they were."""
+    before, call = dict(calls), calls["get_vocabulary"]
+
+    async def without_names(*given):
+        own = await call.function(*given)
+        return own.model_copy(update={"fields": own.fields - {*names}})
+
+    calls["get_vocabulary"] = replace(call, function=without_names)
+    return before
+
+
+async def test_region_gets_whole_conditions_or_none_until_it_is_upgraded(linked):
     centre, north = linked.centre, linked.sites["north"].api
     ann, calls = await centre.user("Ann", role="admin"), north.stores.regions.calls
-    later = {name: calls.pop(name) for name in _LATER_CALLS}
+    upgraded = lack_fields(calls, "excluded_classes")
     ok(await put_rule(ann, "plain", classes=["horse"], quiet_s=0))
     ok(await put_rule(ann, "red", classes=["horse"], colours=["red"], quiet_s=0))
     ok(await put_rule(ann, "here", cameras=["gate"], excluded_classes=["dog"]))
@@ -116,9 +127,8 @@ async def test_released_region_gets_whole_conditions_or_none(linked):
     assert await inbox(centre, ann, "rule_name") == [("plain",), ("plain",), ("red",)]
     assert await outdated(ann) == {"no-dog": ["north"], "no-cat": ["north"]}
     assert failures("region north") == ["upgrade it: it cannot check no cat, no-dog"]
-    assert await preview(ann, excluded_classes=["dog"]) == (0, ["north"])
 
-    calls.update(later)
+    calls.update(upgraded)
     await north.see(label="cow")
     await follow(linked)
     assert await outdated(ann) == {}
@@ -128,10 +138,6 @@ async def test_released_region_gets_whole_conditions_or_none(linked):
 async def test_region_that_lacks_a_field_or_a_value_applies_no_part(linked, monkeypatch):
     centre, north = linked.centre, linked.sites["north"].api
     ann, calls = await centre.user("Ann", role="admin"), north.stores.regions.calls
-    own = await calls["get_vocabulary"].function(None, None)
-
-    async def without_colours(*_):
-        return own.model_copy(update={"fields": own.fields - {"colours"}})
 
     def with_later_value(condition):
         sent = condition_json(condition)
@@ -139,7 +145,7 @@ async def test_region_that_lacks_a_field_or_a_value_applies_no_part(linked, monk
 
     condition_json = sent_conditions.condition_json
     monkeypatch.setattr(sent_conditions, "condition_json", with_later_value)
-    calls["get_vocabulary"] = replace(calls["get_vocabulary"], function=without_colours)
+    lack_fields(calls, "colours")
     for name, rule in {
         "red": {"colours": ["red"]},
         "cars": {"classes": ["car"]},

@@ -34,7 +34,7 @@ async def test_question_about_a_film_needs_no_date(postgres, tmp_path, ten_secon
         reply = await ask(admin, "how many people were at shop-gate between 1 am and 2 am?")
         assert abs(parse_time(reply["plan"]["from"]) - T0) < 2 * DAY_US
 
-        del shop.api.stores.regions.calls["imported_extents"]  # as in 0.4.0
+        del shop.api.stores.regions.calls["imported_extents"]  # the answer does not depend on it
         day = format_time(T0)[:10]
         reply = await ask(admin, f"was there a person at shop-gate on {day}?")
         assert reply["verdict"] == "yes", reply["answer"]

@@ -24,7 +24,6 @@ from tests.integration.alerts.notifications.test_recognised import (
     told,
 )
 from tests.integration.alerts.notifications.test_region_conditions import (
-    outdated,
     preview,
     without_memory,
 )
@@ -124,12 +123,3 @@ async def test_mcp_client_sets_up_alerts_for_a_region_and_reads_them(linked, ida
     ]
     copies = await linked.sites["north"].api.stores.searches.of_central.list_searches("default")
     assert "Anna" not in str(copies)
-
-
-async def test_released_region_fires_for_no_part_and_is_named(linked, ida):
-    for name in ("get_vocabulary", "put_conditions", "read_matches", "list_abilities"):
-        del linked.sites["north"].api.stores.regions.calls[name]
-    await put_rules(ida, **_CONDITIONS)
-    await let_all_happen(linked, soon())
-    assert await told(linked.centre, ida) == {}
-    assert await outdated(ida) == {name: ["north"] for name in _CONDITIONS}

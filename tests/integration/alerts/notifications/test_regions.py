@@ -15,10 +15,9 @@ from tests.integration.alerts.notifications.test_alerts_in_words import confirm,
 from tests.integration.alerts.notifications.test_service import inbox, put_rule
 from tests.integration.api.test_plates import drive_by
 
-from kilocam.alerts.released_searches import ReleasedSearch, from_released
 from kilocam.api.routes.alert_stream import AlertStreamRoute
 from kilocam.core import KilocamError
-from kilocam.events import CameraFaultStore, InvalidEventRequest
+from kilocam.events import CameraFaultStore
 from kilocam.events.kinds.reported_events import FaultVerdict
 from kilocam.fleet.access import Caller
 from kilocam.fleet.accounts import user_id
@@ -198,10 +197,3 @@ async def test_frozen_region_holds_up_no_other(postgres, tmp_path, ten_seconds, 
                 await until(lambda: has_sent(2))
                 task.cancel()
         assert await inbox(centre, ann, "camera") == [("north-gate",), ("south-gate",)]
-
-
-@pytest.mark.full
-async def test_copy_with_a_broken_pattern_is_refused(api):
-    broken = ReleasedSearch(name="a", query="a", cameras=(), labels=(), words="", patterns=("(",))
-    with pytest.raises(InvalidEventRequest):
-        await api.stores.searches.of_central.add("default", from_released(broken))

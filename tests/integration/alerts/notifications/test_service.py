@@ -79,7 +79,7 @@ async def test_one_visitor_is_one_message_for_each_user_who_may_see_it(api):
     ok(await put_rule(ann, "ann"))
     ok(await put_rule(ben, "ben"))
     assert (await put_rule(ben, "ann")).status_code == 404
-    event = await api.see(GATE, 0)
+    await api.see(GATE, 0)
     assert await inbox(api, ann, "count") == [(1,)]
     await api.see(GATE, 1, opened_in=0)
     await api.see(YARD, 5)
@@ -88,10 +88,6 @@ async def test_one_visitor_is_one_message_for_each_user_who_may_see_it(api):
     ok(await ann.post("/v1/notifications/acknowledge", json={"ids": list(range(10))}))
     assert await inbox(api, ann, "acknowledged") == [(True,), (True,)]
     assert await inbox(api, ben, "camera", "count", "acknowledged") == [("yard", 1, False)]
-    ok(await ann.post("/v1/reviewed", json={"events": [event]}))
-    assert [
-        ok(await each.get(f"/v1/reviewed?events={event}"))["events"] for each in (ann, ben)
-    ] == [[event], []]
 
 
 async def test_phone_and_chat_get_picture_and_link_and_a_failure_is_retried(api, receiver, caplog):

@@ -1,7 +1,6 @@
 """The central server finds what a site has imported, and notifies nobody of it."""
 
 import asyncio
-from unittest.mock import AsyncMock
 from uuid import uuid4
 
 import pytest
@@ -17,7 +16,7 @@ from kilocam.core import SystemClock, now_us
 from kilocam.recording.log.file_names import list_names
 from kilocam.run.installation.archives import open_archive
 from kilocam.run.roles.edge import site_status
-from kilocam.sites.central_client import CentralClient, UnknownCall
+from kilocam.sites.central_client import CentralClient
 from kilocam.sites.event_deliveries import SiteEventSource
 from kilocam.sites.late_reports import ImportReporter
 from kilocam.sites.uplink import CentralEventOutput
@@ -53,7 +52,3 @@ async def test_central_server_answers_about_a_film_in_silence(postgres, tmp_path
             reply = await ask(ida, f"was there a {label} at shop-gate?")
             assert reply["verdict"] == verdict, reply["answer"]
         assert any(e.is_from_video for e in list_names(linked.centre.installation.footage[0]))
-
-        older = AsyncMock(post=AsyncMock(side_effect=UnknownCall("not found")))
-        await CentralEventOutput(older, reported).deliver(items, "")
-        assert [each.args[0] for each in older.post.await_args_list] == ["/v1/site/imports"]

@@ -33,7 +33,7 @@ def draw_face() -> bytes:
 
 
 def switch_on(owner, url):
-    owner.page.goto(f"{url}/#/settings/plates")
+    owner.page.goto(f"{url}/#/settings/names")
     expect(owner.page.get_by_role("heading", level=1)).to_have_text("Known people")
     owner.click("Choose cameras")
     owner.field("gate").check()

@@ -1,14 +1,10 @@
 """Many holders share the partitions evenly, and divide them when they are too few."""
 
-import asyncio
 import sys
 
 import pytest
-from testlib.lease_holders import GROUP, PARTS, WHOLE, lease_holders
+from testlib.lease_holders import PARTS, WHOLE, lease_holders
 from testlib.nats import Server
-
-from kilocam.core.bus import Bus
-from kilocam.core.bus.lease_table import DIVIDED, LeaseValue
 
 from .conftest import until
 
@@ -45,27 +41,4 @@ async def test_shares_follow_the_weights(server: Server) -> None:
         await holders.add(1, weight=2)
         await holders.add(1, weight=16)
         await until(lambda: [len(each) for each in holders.held] == [7, 57])
-        assert holders.overlaps == []
-
-
-async def test_partitions_are_whole_again_for_a_holder_of_an_earlier_release(
-    server: Server,
-) -> None:
-    bus = Bus(server.target, [], name="earlier")
-    bucket = bus.key_value(f"leases_{GROUP}", LeaseValue)
-    async with bus, lease_holders(server.target, ttl_s=TTL_S, divide_above=2) as holders:
-        await holders.add(3)
-        await holders.wait_even(PARTS)
-        # That release leaves a partition alone if its holder has a key that is renewed.
-        assert (await bucket.get("partition.0")).value.holder == DIVIDED
-        first = await bucket.get(f"holder.{DIVIDED}")
-        while await bucket.get(f"holder.{DIVIDED}") == first:
-            await asyncio.sleep(0.1)
-
-        renewals = 0
-        while [sum(partition in WHOLE for partition in each) for each in holders.held] != [16] * 3:
-            await bucket.put("holder.earlier", LeaseValue("earlier", renewals := renewals + 1))
-            await asyncio.sleep(0.1)
-        await bucket.delete("holder.earlier")
-        await holders.wait_even(PARTS)
         assert holders.overlaps == []

@@ -69,20 +69,6 @@ async def test_alert_that_cannot_fire_is_refused_or_has_a_note(env):
         assert note in (await save_sentence(searches, "default", text, text)).note
 
 
-async def test_search_that_the_last_release_saved_is_still_saved(env):
-    searches = SavedSearchStore(env.database, env.queries)
-    for text, has_captions, labels, words, note in (
-        ("parcel", False, [], "parcel", "a sign, speech"),
-        ("fox at gate", False, [], "fox", "a sign, speech"),
-        ("person with a ladder", True, ["person"], "ladder", "caption"),
-        ("tell me when a package arrives", True, [], "package", "Only cameras that report"),
-        ("red car or blue truck", False, ["car", "truck"], "red or blue", "Each of these colours"),
-    ):
-        saved = await save_sentence(searches, "default", text, text, has_captions=has_captions)
-        assert (sorted(saved.condition.classes), saved.condition.words) == (labels, (words,)), text
-        assert note in saved.note, text
-
-
 async def test_request_that_an_earlier_release_saved_fires(env):
     await save_sentence(SavedSearchStore(env.database, env.queries), "default", "dog", "dog")
     async with env.database.for_tenant("default") as transaction:

@@ -1,8 +1,6 @@
 """The shares of holders, for any numbers, weights and present holdings."""
 
-import math
-
-from hypothesis import assume, given
+from hypothesis import given
 from hypothesis import strategies as st
 
 from kilocam.core import CameraKey
@@ -36,16 +34,6 @@ def test_only_the_partitions_of_a_joining_or_leaving_holder_move(partitions, wei
     assert all(now <= then for now, then in zip(joined, before, strict=True))
     left = divide(partitions, weights, joined)
     assert all(now >= then for now, then in zip(left, joined, strict=True))
-
-
-@given(st.integers(1, 30), WEIGHTS)
-def test_holders_of_an_earlier_release_keep_what_they_insist_on(earlier, weights):
-    most = math.ceil(PARTITIONS / (earlier + len(weights)))
-    assume(most * earlier <= PARTITIONS)
-    shares = divide(PARTITIONS, [*[None] * earlier, *weights], [most] * earlier)
-    assert sum(shares) == PARTITIONS
-    assert shares[:earlier] == [most] * earlier
-    assert max(shares[earlier:]) - min(shares[earlier:]) <= 1
 
 
 def test_shares_follow_the_workers():

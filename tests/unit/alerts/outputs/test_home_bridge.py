@@ -100,16 +100,6 @@ async def test_boxes_with_similar_names_have_own_sensors_that_go_with_them():
     assert {topic for topic, text in await successor.update([]) if not text} == set(before)
 
 
-async def test_box_of_a_site_follows_live_events_and_becomes_unknown_without_them():
-    home, clock, topic = MemoryHome(), FakeClock(), "kilocam/default/gate/state/door"
-    home.cameras["gate"] = HomeCamera(name="Gate", is_at_site=True)
-    bridge = HomeBridge(STREAM, home, clock, "status")
-    live, past = (event("state", n, state_box="door", state=e) for n, e in ((1, "up"), (3, "down")))
-    assert dict(await bridge.update([live, past]))[topic] == "up"
-    clock.advance(200_000_000)
-    assert await bridge.update([]) == [(topic, "None")]
-
-
 async def test_many_cameras_are_announced_in_parts():
     bridge, topics = bridge_of(MemoryHome(*(f"cam{n}" for n in range(100)))), []
     while changes := await bridge.update([]):

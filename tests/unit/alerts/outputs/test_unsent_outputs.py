@@ -27,7 +27,6 @@ def test_start_without_the_role_warns(tmp_path, caplog):
         ("api", ("default/hook",), True),
         ("streams", ("other/hook",), True),
         ("streams", ("default/hook",), False),
-        ("streams", None, False),
     ],
 )
 def test_output_without_a_sender_is_a_problem_of_all_machines(role, outputs, warns):

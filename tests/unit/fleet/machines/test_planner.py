@@ -43,7 +43,7 @@ def test_unfit_machine_gets_no_cameras(state):
 
 
 @pytest.mark.parametrize(
-    ("older", "newer"), [("0.1.0", "0.2.0"), ("0.9.0", "0.10.0"), ("0.5.0.dev0", "0.5.0")]
+    ("older", "newer"), [("0.5.0", "0.6.0.dev0"), ("0.9.0", "0.10.0"), ("0.6.0.dev0", "0.6.0")]
 )
 def test_machine_with_an_older_version_records_and_is_named(older, newer):
     view = view_of("")
@@ -54,6 +54,14 @@ def test_machine_with_an_older_version_records_and_is_named(older, newer):
     assert (old.state, new.state) == ("running", "running")
     assert "upgrade" in old.problems["version"]
     assert "version" not in new.problems
+
+
+def test_machine_that_is_too_old_is_refused():
+    view = view_of("a")
+    join(view, "b", version="0.4.0")
+    assert loads(replan(view)) == {"a": 6}
+    _, old = describe_machines(view, KEYS).machines
+    assert (old.state, "too old" in old.problems["version"]) == ("refused", True)
 
 
 def test_drained_machine_keeps_its_cameras_only_if_it_is_the_last():

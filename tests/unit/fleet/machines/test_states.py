@@ -61,7 +61,6 @@ def test_one_wrong_clock_is_outvoted(ahead_of_queue, wrong):
 def test_machine_without_encryption_is_named_if_another_one_encrypts():
     view = view_of("")
     join(view, "plain", encrypts=False)
-    join(view, "older")
     assert not any("encryption" in e.problems for e in describe_machines(view, KEYS).machines)
     join(view, "safe", encrypts=True)
     machines = describe_machines(view, KEYS).machines

@@ -62,9 +62,7 @@ class ProblemNotifier:
         self._states = defaultdict[str, _TenantState](_TenantState)
         self.read_report: Callable[[str], Awaitable[HealthReport]]
 
-    async def check(
-        self, tenant: str, now_us: int, is_checker: Callable[[str], Awaitable[bool]]
-    ) -> None:
+    async def check(self, tenant: str, now_us: int, is_checker: Callable[[], bool]) -> None:
         """Tell what has begun and ended; call it every few seconds on each API server."""
         state = self._states[tenant]
         state.since_us = state.since_us or now_us
@@ -75,7 +73,7 @@ class ProblemNotifier:
         except FleetUnavailable:
             state.outage_us = first_us if is_recent else now_us, now_us
             raise
-        if not await is_checker(tenant):
+        if not is_checker():
             state.gone_us = {}
             return
         findings = [*(await self.read_report(tenant)).findings] if rules else []

@@ -2,9 +2,7 @@
 
 import logging
 import re
-from collections import defaultdict
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 
 from kilocam.alerts.outputs.home_assistant.devices import HomeDevices
@@ -19,52 +17,17 @@ from kilocam.alerts.outputs.home_assistant.entities import (
     HomeDevice,
     HomeEntity,
 )
-from kilocam.alerts.outputs.home_assistant.interfaces import Home, HomeState, HomeStateBox
+from kilocam.alerts.outputs.home_assistant.interfaces import Home, HomeState
 from kilocam.alerts.outputs.home_assistant.pictures import LastPictures, LivePictures
 from kilocam.alerts.outputs.home_assistant.sensor_states import SensorStates, is_shown
 from kilocam.alerts.outputs.interfaces import OutgoingEvent
 from kilocam.core import Clock, KilocamError, parse_duration
 from kilocam.core.settings import StreamSettings
-from kilocam.events.kinds.state_boxes import STALE_US
-from kilocam.events.visual_search.states.periods import is_state_history
 
 RELOAD_US = 3_000_000
 """Interval in which cameras, zones, states, faults and switches are read."""
 _TIMED_OFF = re.compile(rb"OFF ((?:\d{1,4}[smhd]){1,4})")
 _log = logging.getLogger(__name__)
-_MAX_BOXES = 50
-"""Of one camera: a site can name any number."""
-
-
-class SiteBoxes:
-    """A box is known from its first event until the output starts again."""
-
-    def __init__(self) -> None:
-        self._newest = defaultdict[str, dict[str, OutgoingEvent]](dict)
-        """By camera and box."""
-
-    def complete(self, state: HomeState, items: Iterable[OutgoingEvent], now_us: int) -> HomeState:
-        """Apply new versions of events, and add the boxes to the cameras of sites."""
-        for item in items:
-            if (name := item.body.get("state_box")) and not is_state_history(item.id):
-                boxes = self._newest[item.camera]
-                has_room = name in boxes or len(boxes) < _MAX_BOXES
-                if has_room and item.start_us >= boxes.get(name, item).start_us:
-                    boxes[name] = item
-        completed = {}
-        for id_, boxes in list(self._newest.items()):
-            if (camera := state.cameras.get(id_)) and camera.is_at_site:
-                completed[id_] = replace(camera, boxes=_present_states(boxes, now_us))
-            else:
-                del self._newest[id_]
-        return replace(state, cameras={**state.cameras, **completed}) if completed else state
-
-
-def _present_states(boxes: Mapping[str, OutgoingEvent], now_us: int) -> tuple[HomeStateBox, ...]:
-    return tuple(
-        HomeStateBox(name, item.body["state"] if now_us - item.end_us <= STALE_US else "")
-        for name, item in boxes.items()
-    )
 
 
 class HomeBridge:
@@ -84,7 +47,6 @@ class HomeBridge:
         self._clock = clock
         self._devices = HomeDevices(stream, availability_topic)
         self._sensors = SensorStates()
-        self._site_boxes = SiteBoxes()
         self._state = HomeState(cameras={})
         self._reload_us = 0
         self._away_topic = HomeDevice(stream.tenant).topic(AWAY) + COMMAND_SUFFIX
@@ -109,7 +71,6 @@ class HomeBridge:
     async def update(self, items: Sequence[OutgoingEvent]) -> list[tuple[str, str]]:
         """Apply new versions of events; returns the topics and payloads to publish and retain."""
         await self._reload()
-        state = self._site_boxes.complete(self._state, items, self._clock.wall_us())
         items = [each for each in items if is_shown(each.label, each.body.get("source"))]
         in_zones = [each for each in items if each.body.get("zones")]
         visits = await self._home.zone_visits(in_zones) if in_zones else {}
@@ -121,7 +82,7 @@ class HomeBridge:
         active = self._sensors.active(now_us)
         if self.live:
             self.live.active = active
-        return self._devices.take_changes(state, active)
+        return self._devices.take_changes(self._state, active)
 
     async def receive(self, topic: str, payload: bytes, *, is_retained: bool) -> None:
         """Handle a message. A retained command is ignored: each connection would repeat it."""

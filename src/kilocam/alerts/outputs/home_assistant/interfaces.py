@@ -33,8 +33,6 @@ class HomeCamera:
     masks: Redactions = ()
     is_in_region: bool = False
     """Its events never come here, so its sensors would always say that nobody is there."""
-    is_at_site: bool = False
-    """At one of an earlier release, which tells of its state boxes only by events."""
     boxes: tuple[HomeStateBox, ...] = ()
     has_audio: bool = False
     last_parcel: str | None = None

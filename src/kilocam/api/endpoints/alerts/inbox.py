@@ -1,8 +1,7 @@
-"""Endpoints of users on their notifications, their push devices and their reviewed events."""
+"""Endpoints of users on their notifications and their push devices."""
 
 from collections.abc import Mapping
 from typing import Annotated, Literal
-from uuid import UUID
 
 from pydantic import Field
 
@@ -10,8 +9,7 @@ from kilocam.alerts.notifications import NotificationSender
 from kilocam.alerts.notifications.problems.names import problem_of
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.accounts.account import Secret
-from kilocam.api.endpoints.events.events import Limit, split_names
-from kilocam.api.input_checks import REPEATABLE
+from kilocam.api.endpoints.events.events import Limit
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel, Nothing, PagedList
 from kilocam.fleet import Role
@@ -91,25 +89,6 @@ class AddPushDevice(ApiModel):
     endpoint: Annotated[str, Field(max_length=2000, repr=False)]
     p256dh: Secret
     auth: Secret
-
-
-class MarkReviewed(ApiModel):
-    """Events to mark, or to take the mark from."""
-
-    events: Annotated[tuple[UUID, ...], Field(max_length=500)]
-    reviewed: bool = True
-
-
-class ListReviewed(ApiModel):
-    """Events to look up."""
-
-    events: Annotated[str, REPEATABLE, Field(description="Up to 100 ids, separated by commas.")]
-
-
-class ReviewedOut(ApiModel):
-    """Those of the events that you have marked."""
-
-    events: list[str]
 
 
 class InboxEndpoints(EndpointSet):
@@ -197,32 +176,3 @@ class InboxEndpoints(EndpointSet):
     async def add_device(self, caller: Caller, given: AddPushDevice) -> None:
         """Store a subscription."""
         await self._sender.add_device(caller.principal, **dict(given))
-
-    @endpoint(
-        name="mark_reviewed",
-        summary="Mark events as reviewed, for yourself.",
-        method="POST",
-        path="/v1/reviewed",
-        needs=Role.VIEWER,
-        reach=Reach.PERMITTED,
-        status=204,
-    )
-    async def mark_reviewed(self, caller: Caller, given: MarkReviewed) -> None:
-        """Set or remove marks."""
-        events = [str(each) for each in given.events]
-        await self._inbox.mark_reviewed(
-            caller.tenant, caller.actor, events, reviewed=given.reviewed
-        )
-
-    @endpoint(
-        name="list_reviewed",
-        summary="Find out which of some events you have reviewed.",
-        method="GET",
-        path="/v1/reviewed",
-        needs=Role.VIEWER,
-        reach=Reach.PERMITTED,
-    )
-    async def reviewed(self, caller: Caller, given: ListReviewed) -> ReviewedOut:
-        """The marked events."""
-        events = split_names(given.events)
-        return ReviewedOut(events=await self._inbox.reviewed(caller.tenant, caller.actor, events))

@@ -9,7 +9,7 @@ from pydantic import AfterValidator, Field
 
 from kilocam.alerts.condition import ALL_HOURS, Condition
 from kilocam.alerts.notifications.search_editor import SearchEditor
-from kilocam.alerts.released_searches import released_labels, released_words
+from kilocam.alerts.search_rows import wanted_labels
 from kilocam.alerts.types import Alert, SavedSearch
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.events import Limit
@@ -152,7 +152,6 @@ class SavedSearchEndpoints(EndpointSet):
     editor: SearchEditor
     reader: AlertReader
     read_alert: Callable[[Caller, Question, TypedTimes], Awaitable[AlertReading]]
-    has_captions: bool
 
     @endpoint(
         name="save_search",
@@ -171,8 +170,7 @@ class SavedSearchEndpoints(EndpointSet):
             )
         if not given.query:
             raise InvalidField("query", "say what to wait for, here or in `condition`")
-        question = Question(text=given.query, is_search=True, has_captions=self.has_captions)
-        reading = await self.read_alert(caller, question, given)
+        reading = await self.read_alert(caller, Question(text=given.query), given)
         read = search(condition=reading.condition, note=reading.note)
         return _saved_out(await self.editor.save_sentence(caller, read))
 
@@ -259,9 +257,9 @@ def _saved_out(search: SavedSearch) -> SavedOut:
         name=search.name,
         query=search.query,
         condition=condition,
-        classes=list(released_labels(condition)),
+        classes=wanted_labels(condition),
         cameras=list(condition.cameras),
-        words=released_words(condition),
+        words=[*condition.words, *filter(None, [" or ".join(condition.colours)])],
         zones=list(condition.zones),
         hours=None if condition.hours == ALL_HOURS else condition.hours,
         timezone=condition.timezone,

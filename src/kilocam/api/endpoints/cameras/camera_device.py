@@ -8,11 +8,10 @@ from kilocam.api.catalogue import EndpointSet, endpoint
 from kilocam.api.endpoints.cameras.cameras import OneCamera
 from kilocam.cameras.types.card_fills import CardFill, FillState
 from kilocam.cameras.types.device_reports import DeviceReport, DeviceReports
-from kilocam.core import CameraKey, format_time
+from kilocam.core import CameraKey, GapCause, format_time
 from kilocam.core.types.api_model import ApiModel, SpanOut
 from kilocam.fleet import Fleet, Role
 from kilocam.fleet.access import Caller, Reach
-from kilocam.sites.regions.gap_causes import ReleasedGapCause
 
 _NO_REPORT = (
     "no machine reports on this camera's ONVIF service yet; if that lasts, check the log of "
@@ -58,7 +57,7 @@ class DeviceOut(ApiModel):
 class CardFillOut(SpanOut):
     """A gap, and what the card had of it."""
 
-    cause: ReleasedGapCause
+    cause: GapCause
     state: Annotated[
         FillState,
         Field(

@@ -1,8 +1,4 @@
-"""Endpoints on the areas that detection ignores.
-
-They are stored as rules. But they have paths of their own, because released clients refuse a list
-of rules with a kind that they do not know.
-"""
+"""Endpoints on the areas that detection ignores. They are stored as rules."""
 
 from collections.abc import Sequence
 from typing import Annotated

@@ -6,9 +6,9 @@ from uuid import UUID, uuid4
 from pydantic import Field
 
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
-from kilocam.api.endpoints.alerts.inbox import ListReviewed
 from kilocam.api.endpoints.events.events import split_names
 from kilocam.api.endpoints.review.schemas import SeenMark
+from kilocam.api.input_checks import REPEATABLE
 from kilocam.core.types.api_model import ApiModel
 from kilocam.fleet import InvalidField, Role
 from kilocam.fleet.access import Caller, Reach
@@ -21,6 +21,12 @@ class MarkEventsSeen(ApiModel):
 
     events: Annotated[tuple[UUID, ...], Field(max_length=500)]
     seen: bool = True
+
+
+class ListSeen(ApiModel):
+    """Events to look up."""
+
+    events: Annotated[str, REPEATABLE, Field(description="Up to 100 ids, separated by commas.")]
 
 
 class SeenEvents(RegionalAnswer):
@@ -65,7 +71,7 @@ class SeenEventEndpoints(EndpointSet):
         needs=Role.VIEWER,
         reach=Reach.PERMITTED,
     )
-    async def seen(self, caller: Caller, given: ListReviewed) -> SeenEvents:
+    async def seen(self, caller: Caller, given: ListSeen) -> SeenEvents:
         """The seen events."""
         try:
             events = [UUID(each) for each in split_names(given.events)]

@@ -51,19 +51,6 @@ class SiteEndpoints(EndpointSet):
         return await self._receiver.report(caller, given)
 
     @endpoint(
-        name="report_rotated_site",
-        summary="For sites: the same report, with the rotations of cameras.",
-        path="/v1/site/rotated-report",
-        method="POST",
-        needs=Role.SITE,
-    )
-    async def report_rotated(
-        self, caller: Caller, given: messages.RotatedSiteReport
-    ) -> messages.SiteAnswer:
-        """The answer has the open requests."""
-        return await self._receiver.report(caller, given, given.rotations)
-
-    @endpoint(
         name="tell_camera_ids",
         summary="For sites: send the ids of all cameras, and get those of earlier ones.",
         path="/v1/site/camera-ids",
@@ -95,21 +82,17 @@ class SiteEndpoints(EndpointSet):
         method="POST",
         needs=Role.SITE,
         status=204,
-        takes=messages.SiteEvents,
     )
     @endpoint(
         name="tell_tagged_events",
-        summary="For sites: send events with all their attributes.",
+        summary="For sites: the same as `/v1/site/events`.",
         path="/v1/site/tagged-events",
         method="POST",
         needs=Role.SITE,
         status=204,
-        takes=messages.TaggedSiteEvents,
     )
-    async def tell_events(
-        self, caller: Caller, given: messages.SiteEvents | messages.TaggedSiteEvents
-    ) -> Nothing:
-        """Store events, with their attributes if they have any."""
+    async def tell_events(self, caller: Caller, given: messages.SiteEvents) -> Nothing:
+        """Store events."""
         return await self._receiver.events(caller, given)
 
     @endpoint(
@@ -150,15 +133,16 @@ class SiteEndpoints(EndpointSet):
 
     @endpoint(
         name="tell_read_events",
-        summary="For sites: send events with the places at which plates and faces were read.",
+        summary="For sites: the same as `/v1/site/events`, or with `ranges` as `imports`.",
         path="/v1/site/read-events",
         method="POST",
         needs=Role.SITE,
         status=204,
     )
-    async def tell_read_events(self, caller: Caller, given: messages.ReadSiteEvents) -> Nothing:
-        """Store events with their places."""
-        return await self._receiver.read_events(caller, given)
+    async def tell_read_events(self, caller: Caller, given: messages.SiteImports) -> Nothing:
+        """Store events, which may be of imported footage."""
+        store = self._receiver.imports if given.ranges else self._receiver.events
+        return await store(caller, given)
 
     @endpoint(
         name="bring_footage",

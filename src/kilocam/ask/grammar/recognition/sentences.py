@@ -174,7 +174,7 @@ def read_sounds(text: str, context: QuestionContext, read: Read) -> QuestionPlan
 
 
 def with_sound_words(plan: QuestionPlan) -> QuestionPlan:
-    """Plans of release 0.3, and changed chips, have a sound among their words."""
+    """A plan whose chips a user has changed may have a sound among its words."""
     names, rest = cut_sounds(" ".join(plan.remainder))
     has_more = any(is_content(each) for each in rest.split() if each != STAND_IN)
     if not names or has_more or plan.labels not in ((), ("sound",)):

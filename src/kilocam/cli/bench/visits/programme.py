@@ -24,7 +24,7 @@ _SPARE_S = 30.0
 _STAGGER_S = 2.0
 """The key frames of the cameras are spread over this time."""
 SUB_LATER_S = 0.05
-"""Earlier releases do not use a sub stream whose key frames come first."""
+"""The key frames of a sub stream lag behind those of its main stream by this time."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -96,7 +96,6 @@ class IncidentCard:
     seen_by: str
     """An actor as in the audit log; empty if it is unseen."""
     story: StoryFacts | None = None
-    """None from a region of an earlier release."""
 
 
 class CameraRange(NamedTuple):

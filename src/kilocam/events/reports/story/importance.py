@@ -87,7 +87,7 @@ def judge_importance(event: Event, path: ObjectPath, zone: tzinfo) -> Importance
 
 
 def judge_incident(facts: StoryFacts, zone: tzinfo) -> Importance:
-    """That of its most important event. An older region sends no candidates."""
+    """The importance of an incident is that of its most important event."""
     candidates = facts.candidates or [EventWithPath(each, NO_PATH) for each in facts.events]
     judged = (judge_importance(each.event, each.path, zone) for each in candidates)
     return max(judged, key=lambda each: (each.points, len(each.reasons)), default=Importance())

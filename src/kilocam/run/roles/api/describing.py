@@ -62,7 +62,7 @@ async def describe_in_idle_time(
 
 
 def watch_descriptions(metrics: Metrics, describer: IncidentDescriber) -> None:
-    """The subject of `metrics` is `analyse`, under which this one was released."""
+    """The subject of `metrics` is `analyse`, as for the other enrichments."""
     metrics.watch_counters(
         "describing",
         "Descriptions: incidents by result.",

@@ -90,7 +90,6 @@ def event_endpoints(
             searches,
             AlertReader(stores.searches, cameras, stores.regions),
             questions.asking.read_alert,
-            has_captions=settings.llm.describes,
         ),
         SimilarityEndpoints(reads),
         AnalysisEndpoints(events, cameras, backfills, stores.regions),
@@ -160,6 +159,7 @@ def _site_endpoints(wiring: ApiWiring) -> Sequence[EndpointSet]:
                 ),
                 peers=wiring.server.peers,
                 directory=stores.site_links.directory,
+                regions=stores.regions,
             )
         ),
         FetchEndpoints(

@@ -10,23 +10,17 @@ from pydantic import BaseModel
 from kilocam.alerts.condition import ALL_HOURS, ANY_NAME, CONDITION_VERSION, Condition
 from kilocam.alerts.match import Watch
 from kilocam.alerts.notifications import NotificationRule
-from kilocam.alerts.released_searches import to_released
 from kilocam.alerts.types import SavedSearch
 from kilocam.fleet import hash_secret
 
 RULE_PREFIX = "\x1drule/"
 """Begins the name of a search that stands for a rule at a region."""
-RELEASED_FIELDS = frozenset(
-    {"cameras", "groups", "classes", "zones", "plates", "plate_lists", "hours", "timezone"}
-)
-"""Those of a rule that works with any region."""
-MAX_RELEASED_RULES, MAX_RELEASED_SEARCHES = 500, 100
 _MAX_CAMERAS = 1000
 Json = dict[str, Any]  # `Any`: JSON
 
 
 class Vocabulary(BaseModel):
-    """What a region can check. Without `fields` it has release 0.3.0."""
+    """What a region can check."""
 
     version: int = 0
     fields: frozenset[str] = frozenset()
@@ -110,7 +104,7 @@ def make_plan(
         if rule.absence:  # `absence_evidence.py` asks for it
             if not vocabulary.has(condition):
                 plan.unchecked[RULE_PREFIX + rule.id] = rule.name
-        elif _is_matched_on_request(plan, condition):
+        elif vocabulary.has(condition) and not condition.description:
             since_us = rule.active_from_us
             plan.rules.append(Watch(name=rule.id, condition=condition, since_us=since_us))
         else:
@@ -119,19 +113,8 @@ def make_plan(
     return plan
 
 
-def _is_matched_on_request(plan: RegionPlan, condition: Condition) -> bool:
-    if plan.vocabulary.fields:
-        return plan.vocabulary.has(condition) and not condition.description
-    has_room = len(plan.rules) < MAX_RELEASED_RULES - 1  # one more asks for faults
-    return has_room and RELEASED_FIELDS.issuperset(condition.filled_fields())
-
-
 def _add_search(plan: RegionPlan, search: SavedSearch, title: str) -> None:
-    if plan.vocabulary.fields:
-        fits = plan.vocabulary.has(search.condition)
-    else:
-        fits = len(plan.searches) < MAX_RELEASED_SEARCHES and to_released(search) is not None
-    if fits:
+    if plan.vocabulary.has(search.condition):
         plan.searches.append(search)
     else:
         plan.unchecked[search.name] = title

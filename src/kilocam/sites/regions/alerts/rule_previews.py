@@ -10,18 +10,12 @@ from kilocam.core.units import find_timezone
 from kilocam.events import Event
 from kilocam.fleet.access import Caller
 from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.regions.alerts.condition_plans import (
-    RELEASED_FIELDS,
-    Json,
-    any_list,
-    condition_json,
-)
-from kilocam.sites.regions.alerts.released_alert_calls import ReleasedRule
+from kilocam.sites.regions.alerts.condition_plans import Json, any_list, condition_json
 
 
 @dataclass(frozen=True, slots=True)
-class _Trial[Rule: (Json, ReleasedRule)]:
-    rule: Rule
+class _Trial:
+    rule: Json
     cameras: tuple[str, ...]
     drawn_us: int
     timezone: str
@@ -40,10 +34,7 @@ class RulePreviews:
     def __init__(self, service: NotificationService, regions: Regions) -> None:
         self._service = service
         self._cameras = service.cameras
-        self._call = regions.share("try_condition", _Trial[Json], _Matches, self._try, longest_s=30)
-        self._released = regions.share(
-            "try_rule", _Trial[ReleasedRule], _Matches, self._try_released, longest_s=30
-        )
+        self._call = regions.share("try_condition", _Trial, _Matches, self._try, longest_s=30)
 
     async def count(
         self, caller: Caller, rule: NotificationRule, cameras: tuple[str, ...], drawn_us: int
@@ -75,17 +66,10 @@ class RulePreviews:
         """A region that cannot check the whole rule counts as silent."""
         timezone = rule.timezone or str(self._service.users.zone(caller.tenant))
         rule = rule.replace(cameras=(), groups=(), timezone="", **any_list(rule))
-        if RELEASED_FIELDS.issuperset(rule.filled_fields()):
-            released = _Trial(ReleasedRule(**dict(rule)), cameras, drawn_us, timezone)
-            return await self._released.gather(caller, released, cameras)
         trial = _Trial(condition_json(rule), cameras, drawn_us, timezone)
         return await self._call.gather(caller, trial, cameras)
 
-    async def _try_released(self, caller: Caller, given: _Trial[ReleasedRule]) -> _Matches:
-        rule = given.rule.model_dump(mode="json")
-        return await self._try(caller, _Trial(rule, given.cameras, given.drawn_us, given.timezone))
-
-    async def _try(self, caller: Caller, given: _Trial[Json]) -> _Matches:
+    async def _try(self, caller: Caller, given: _Trial) -> _Matches:
         rule = NotificationRule(**known_fields(given.rule, NotificationRule.model_fields))
         searches = self._service.searches
         trial = RuleTrial(

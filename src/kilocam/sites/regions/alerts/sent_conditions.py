@@ -31,7 +31,6 @@ from kilocam.sites.regions.alerts.condition_plans import (
     condition_json,
     make_plan,
 )
-from kilocam.sites.regions.alerts.released_alert_calls import ReleasedCalls
 
 _MAX_REGIONS = 1000
 _VOCABULARY_US = 10 * SECOND_US
@@ -80,7 +79,6 @@ class RegionConditions:
         self._service = service
         self._regions = regions
         self._reader = NewsReader(service)
-        self._released = ReleasedCalls(self._reader, service.searches.of_central, regions)
         share = regions.share
         self._vocabulary = share("get_vocabulary", Nothing, Vocabulary, _own_vocabulary)
         self._put = share("put_conditions", _Conditions, Nothing, self._store, longest_s=60)
@@ -105,13 +103,7 @@ class RegionConditions:
         return known[1]
 
     async def _ask_vocabulary(self, caller: Caller, site: LinkedSite) -> Vocabulary:
-        try:
-            found = await self._vocabulary.at(caller, site, Nothing())
-        except Problem as problem:
-            if problem.status != 501:
-                raise
-            caller.silent_regions.discard(site.name)  # it has answered, but lacks this call
-            found = Vocabulary()
+        found = await self._vocabulary.at(caller, site, Nothing())
         return self._vocabularies.put((site.tenant, site.name), found, lifetime_us=_VOCABULARY_US)
 
     async def find_outdated(
@@ -131,8 +123,6 @@ class RegionConditions:
         self, caller: Caller, site: LinkedSite, plan: RegionPlan, after: Position
     ) -> News:
         """What fits a plan at its region. Its conditions use the link only when they change."""
-        if not plan.vocabulary.fields:
-            return await self._released.read_news(caller, site, plan, after)
         wanted = _Wanted(after=after, hash=plan.hash)
         if (news := (await self._news.at(caller, site, wanted)).news) is None:
             await self._send(caller, site, plan)
@@ -165,9 +155,6 @@ class RegionConditions:
         return " ".join(notes)
 
     async def _send(self, caller: Caller, site: LinkedSite, plan: RegionPlan) -> None:
-        if not plan.vocabulary.fields:
-            await self._released.send_searches(caller, site, plan)
-            return
         rules = [_Named(e.name, condition_json(e.condition), "", e.since_us) for e in plan.rules]
         searches = [_Named(e.name, condition_json(e.condition), e.query) for e in plan.searches]
         await self._put.at(

@@ -147,9 +147,7 @@ class RegionalSearch(EventSearch):
     ) -> ResultPage[Event]:
         scope = MatchScope(wanted=without_names(wanted), words="", phrases=())
         request = _PageRequest(scope, is_newest_first=True, cursor=cursor, limit=limit)
-        page = await self._read_page(request, access_filter or pass_all)
-        # A region of release 0.3 does not know this filter.
-        return replace(page, items=tuple(filter(wanted.accepts_attributes, page.items)))
+        return await self._read_page(request, access_filter or pass_all)
 
     @override
     async def event(self, tenant: str, id_: str) -> Event:

@@ -223,8 +223,7 @@ class RegionalReads(_ReadsWithSiteSetups):
             )
             for each in batch:
                 part = parts.get(self._home(each))
-                shared = part.by_camera.get(each) if part else None
-                self._footage[each, from_us, to_us] = shared.footage if shared else None
+                self._footage[each, from_us, to_us] = part.by_camera.get(each) if part else None
         if (found := self._footage[camera, from_us, to_us]) is None:
             text = translate("region {name} did not answer", name=region.name)
             raise Problem(503, "unavailable", text)
@@ -351,12 +350,9 @@ class RegionalReads(_ReadsWithSiteSetups):
             sent = ActionOfEvent(request, {target.id: target.start_us})
         else:
             sent = ActionOfEvent(request, {}, target)
-        call = self._shared.look if request.question or sent.moment else self._shared.action
         try:
-            return await call.at(self.caller, region, sent)
-        except Problem as problem:
-            if problem.status == 501:  # it is too old for this call, and still answers others
-                self.caller.silent_regions.discard(region.name)
+            return await self._shared.look.at(self.caller, region, sent)
+        except Problem:
             return ActionCaption(problem="region")
 
     @override

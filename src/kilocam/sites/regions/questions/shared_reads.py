@@ -9,7 +9,7 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.alerts.types import Alert
-from kilocam.ask import AnalysisCoverage, CameraRule
+from kilocam.ask import AnalysisCoverage, CameraRule, RecordedFootage
 from kilocam.ask.reads.local_reads import LocalReads, ReadSources
 from kilocam.ask.service import ASK_TIMEOUT_S
 from kilocam.core import KilocamError
@@ -30,7 +30,6 @@ from kilocam.events.visual_search.picture_checks.types import (
 from kilocam.fleet import FleetNotFound
 from kilocam.fleet.access import Caller
 from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.regions.gap_causes import SharedFootage
 from kilocam.sites.regions.imported_times import ImportedTimes
 from kilocam.sites.regions.object_paths import PathLookup
 from kilocam.sites.regions.questions.digests import SharedDigests
@@ -105,7 +104,7 @@ class CameraTimes:
 
 @dataclass(frozen=True, slots=True)
 class _Footage:
-    by_camera: Mapping[str, SharedFootage]
+    by_camera: Mapping[str, RecordedFootage]
 
 
 class SharedReads:
@@ -161,10 +160,6 @@ class SharedReads:
         self.pictures = share(
             "ask_pictures", PicturesToCheck, PictureResult, self._check, longest_s=ASK_TIMEOUT_S
         )
-        self.action = share(
-            "ask_action", ActionOfEvent, ActionCaption, self._caption, longest_s=ASK_TIMEOUT_S
-        )
-        # An older region would ignore question and moment in `ask_action`. It refuses this name.
         self.look = share(
             "ask_look", ActionOfEvent, ActionCaption, self._caption, longest_s=ASK_TIMEOUT_S
         )
@@ -180,8 +175,7 @@ class SharedReads:
         found, reads = {}, self._reads(caller)
         for camera in given.cameras:
             with suppress(KilocamError):  # the answer says that this camera was not checked
-                footage = await reads.footage(camera, given.from_us, given.to_us)
-                found[camera] = SharedFootage.of(footage)
+                found[camera] = await reads.footage(camera, given.from_us, given.to_us)
         return _Footage(found)
 
     async def _oldest(self, caller: Caller, given: CameraTimes) -> CameraTimes:

@@ -21,7 +21,6 @@ export type RemovedUserList = { items: Array<RemovedUserOut>; next_cursor?: null
 export type NotificationOut = { id: number; rule_name: string; kind: string; camera: string; label: string; problem_kind: string; is_over: boolean; ended: string | null; cause: string; event_id: string; at: string; count: number; acknowledged: boolean; problem: string; not_checked: boolean; detail: Record<string, string>; };
 export type NotificationList = { silent_regions?: Array<string>; items: Array<NotificationOut>; next_cursor: string | null; };
 export type PushKeyOut = { key: string; };
-export type ReviewedOut = { events: Array<string>; };
 export type MutedCameraList = { items: Array<string>; until: Record<string, string>; next_cursor?: null; };
 export type ConditionChoicesOut = { sounds: Array<string>; names: Array<string>; };
 export type ActiveHours = { start?: string; end?: string; days?: Array<number>; };
@@ -74,7 +73,7 @@ export type AuditEntryOut = { at: string; actor: string; actor_name: string; add
 export type AuditList = { items: Array<AuditEntryOut>; next_cursor: string | null; };
 export type ImportedRow = { line: number; id: string; result: "added" | "changed" | "unchanged" | "refused"; problem: string; name?: string; keep?: string; loss?: string; };
 export type FootageLossOut = { cameras: number; deleted_s: number; thinned_s: number; about_bytes: number; is_upper_bound: boolean; text: string; };
-export type ImportOut = { rows: Array<ImportedRow>; ignored_columns: Array<string>; loss: FootageLossOut; notes: Array<string>; };
+export type ImportOut = { rows: Array<ImportedRow>; ignored_columns: Array<string>; loss: FootageLossOut; };
 export type DiscoveredCameraOut = { host: string; onvif_url: string; name: string; brand: string; model: string; added_as: Array<string>; };
 export type DiscoveryOut = { items: Array<DiscoveredCameraOut>; next_cursor?: null; networks: Array<string>; };
 export type BrandList = { items: Array<string>; next_cursor?: null; };
@@ -89,7 +88,7 @@ export type ControlsOut = { pan_tilt: boolean; zoom: boolean; home: boolean; pre
 export type PresetOut = { preset: string; name: string; };
 export type PresetList = { items: Array<PresetOut>; next_cursor?: null; };
 export type DeviceOut = { state: "off" | "connecting" | "connected" | "failed"; problem?: string; manufacturer?: string; model?: string; firmware?: string; serial_number?: string; features?: Array<string>; clock_offset_s?: number | null; subscribed?: boolean; analysis?: "usual" | "fallback" | "triggered" | "replaced"; };
-export type CardFillOut = { start: string; end: string; cause: "not_connected" | "refused" | "timed_out" | "unauthorized" | "not_found" | "protocol_error" | "ended_by_camera" | "silent" | "stalled" | "recorder_stopped" | "recorder_died" | "recorder_frozen" | "disk_full" | "disk_failed" | "disk_slow" | "damaged" | "camera_removed" | "at_site" | "away" | "expired" | "unknown"; state: "open" | "waiting" | "filled" | "partly" | "failed"; seconds: number; filled_seconds: number; by_clock: boolean; problem: string; };
+export type CardFillOut = { start: string; end: string; cause: "not_connected" | "refused" | "timed_out" | "unauthorized" | "not_found" | "protocol_error" | "ended_by_camera" | "silent" | "stalled" | "recorder_stopped" | "recorder_died" | "recorder_frozen" | "disk_full" | "disk_failed" | "disk_slow" | "damaged" | "camera_removed" | "at_site" | "away" | "expired" | "erased" | "unknown"; state: "open" | "waiting" | "filled" | "partly" | "failed"; seconds: number; filled_seconds: number; by_clock: boolean; problem: string; };
 export type CardOut = { state: "off" | "on" | "unavailable"; problem?: string; waiting?: number; fills?: Array<CardFillOut>; };
 export type CameraFaultOut = { class: string; text: string; start: string; event_id: string; };
 export type CameraStatusOut = { state: string; since: string | null; reason: string; bitrate_bps: number; fps: number; last_packet_at: string | null; faults?: Array<CameraFaultOut>; transport?: string; lost_packets?: number; pipeline?: string; sub_stream_problem?: string; cause?: string; };
@@ -313,8 +312,6 @@ export type Operations = {
   acknowledge_notifications: [{ ids: Array<number>; }, null];
   get_push_key: [{ }, PushKeyOut];
   add_push_device: [{ endpoint: string; p256dh: string; auth: string; }, null];
-  mark_reviewed: [{ events: Array<string>; reviewed?: boolean; }, null];
-  list_reviewed: [{ events: string; }, ReviewedOut];
   list_muted_cameras: [{ }, MutedCameraList];
   mute_camera: [{ id: string; until?: string | null; }, null];
   unmute_camera: [{ id: string; }, null];
@@ -561,8 +558,6 @@ export const ROUTES = {
   acknowledge_notifications: ["POST", "/v1/notifications/acknowledge"],
   get_push_key: ["GET", "/v1/push"],
   add_push_device: ["POST", "/v1/push"],
-  mark_reviewed: ["POST", "/v1/reviewed"],
-  list_reviewed: ["GET", "/v1/reviewed"],
   list_muted_cameras: ["GET", "/v1/muted-cameras"],
   mute_camera: ["PUT", "/v1/muted-cameras/{id}"],
   unmute_camera: ["DELETE", "/v1/muted-cameras/{id}"],

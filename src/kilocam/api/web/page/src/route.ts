@@ -17,9 +17,6 @@ export function reloadView(): void {
 export const queryText = (): string => location.hash.replace(/^[^?]*\??/, "");
 
 export function readRoute(visit: number): Route {
-  // Links of earlier releases name one view for Review and Search.
-  const present = location.hash.replace(/^#\/events\/?$/, "#/review").replace(/^#\/events\b/, "#/search");
-  if (present !== location.hash) history.replaceState(null, "", present);
   const [, place = "", id = ""] = location.hash.split("?")[0]!.split("/");
   // A plus belongs to a time zone; `setQuery` writes spaces as %20.
   return { place, id, query: new URLSearchParams(queryText().replaceAll("+", "%2B")), visit, reloads };

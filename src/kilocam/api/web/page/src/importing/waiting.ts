@@ -6,7 +6,7 @@ const STORING_SHARE = 0.2; // of the server's progress
 const STILL_MS = 30_000;
 const lastChanges = new Map<string, { progress: number; at: number }>();
 
-export const isImport = ({ exact_kind }: OperationStatus): boolean => exact_kind === "import_footage" || exact_kind === "shift_imported_footage";
+export const isImport = ({ kind }: OperationStatus): boolean => kind === "import_footage" || kind === "shift_imported_footage";
 
 /** Empty unless the footage is stored and its analysis has stood still for a while. */
 export function waitingText(status: OperationStatus): string {

@@ -53,7 +53,7 @@ export function SettingsPage({ part }: { part: string }) {
   const isPhone = useMedia(PHONE);
   const parts = partsFor(session);
   const form = session.manages_installation && Object.hasOwn(FORMS, part) ? (part as FormName) : undefined;
-  const wanted = form ? "server" : part === "plates" ? "names" : part; // its address in release 0.3
+  const wanted = form ? "server" : part;
   const shown = parts.find(({ id }) => id === wanted) ?? (isPhone ? undefined : parts[0]);
   return (
     <div class="settings">

@@ -16,7 +16,7 @@ export const followsSun = ({ start, end }: Range): boolean => start in SUN || en
 export const rangesOf = ({ hours, schedule }: Times): Range[] =>
   (schedule?.ranges ?? [hours]).map((each) => ({ ...ALWAYS, ...each }));
 
-/** One range by the clock stays `hours`, which regions of earlier releases can check. */
+/** One range by the clock is `hours`; all else is a `schedule`. */
 export const timesOf = (ranges: Range[], location?: WeeklySchedule["location"]) =>
   ranges[1] || ranges.some(followsSun)
     ? { hours: undefined, schedule: { ranges, location } }

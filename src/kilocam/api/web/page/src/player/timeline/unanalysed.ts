@@ -37,7 +37,7 @@ export function cutToFootage({ items, usual_s }: UnanalysedOut, { ranges, at_sit
   });
 }
 
-/** One entry for each camera; null where the server cannot tell, such as a site of an earlier release. */
+/** One entry for each camera; null where the server cannot tell, such as for a site that does not answer. */
 export const useUnanalysed = (ids: string[], shown: ShownPeriod, analyses: number): PeriodLoad<(UnanalysedOut | null)[]> =>
   usePeriodLoad(ids.join(), { ...shown, moves: shown.moves + analyses }, 3 * renewalMs(shown), (range) =>
     Promise.all(ids.map((id) => api("list_unanalysed", { id, ...range }).catch(() => null))),
