@@ -1,8 +1,8 @@
 """Vectors with two bits for each number, an eighth of their stored size. Does no I/O.
 
 Each number becomes a code from 0 to 3: whether it is above the mean of all vectors, and whether it
-is farther from the mean than their standard deviation. The weights of a search are rounded to a few
-bits, too. A product is then a sum of bit counts, which handle 64 numbers at once.
+is farther from the mean than their standard deviation. Products are computed in 16 bits, because
+NumPy multiplies many such numbers with one instruction.
 """
 
 import math
@@ -10,11 +10,10 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
-_MEAN_CODE = 1.5
-_WORD_BITS = 64
-_MAX_ROUNDING_STEP = 0.5
-"""Step between rounded weights, as a share of their root mean square. Rounding then adds less than
-a tenth to the error of the codes."""
+_CODE_BITS, _MAX_CODE = 2, 3
+_CODES_PER_WORD = 16 // _CODE_BITS
+_MAX_TOTAL_WEIGHT = 0xFFFF // _MAX_CODE
+"""Up to this sum of absolute weights, all possible products lie within a range of 16 bits."""
 _SMALLEST = 1e-12
 
 Floats = NDArray[np.float32]
@@ -23,63 +22,56 @@ Floats = NDArray[np.float32]
 class CodedVectors:
     """Some thousand vectors of one length."""
 
-    __slots__ = ("_bits", "_mean", "_step")
+    __slots__ = ("_mean", "_step", "_words")
 
     def __init__(self, vectors: Floats) -> None:
+        count, length = vectors.shape
         self._mean = vectors.mean(axis=0)
         centred = vectors - self._mean
-        self._step = np.sqrt(np.einsum("ij,ij->j", centred, centred) / len(vectors)) + _SMALLEST
-        codes = np.zeros(vectors.shape, np.uint8)
+        self._step = np.sqrt(np.einsum("ij,ij->j", centred, centred) / count) + _SMALLEST
+        word_count = math.ceil(length / _CODES_PER_WORD)
+        codes = np.zeros((count, _CODES_PER_WORD * word_count), np.uint8)
         for limit in (-self._step, 0, self._step):
-            codes += centred >= limit
-        self._bits = np.ascontiguousarray(_bit_planes(codes, 2).transpose(0, 2, 1))
-        """The low and the high bits of the codes: 2 x words x vectors."""
+            codes[:, :length] += centred >= limit
+        words = np.zeros((count, word_count), np.uint16)
+        for place, part in enumerate(np.split(codes, _CODES_PER_WORD, axis=1)):
+            words |= part.astype(np.uint16) << _CODE_BITS * place
+        self._words = np.ascontiguousarray(words.T)
+        """A column for each vector. Place p of word w codes the number `p * word_count + w`."""
 
     @property
     def size(self) -> int:
         """In bytes."""
-        return int(self._bits.nbytes + self._step.nbytes + self._mean.nbytes)
+        return int(self._words.nbytes + self._step.nbytes + self._mean.nbytes)
 
     def products(self, vector: Floats, rows: NDArray[np.intp]) -> Floats:
         """Estimate the scalar products of `vector` with the vectors in `rows`."""
-        weights, unit, bit_count = _round_weights(vector * self._step)
-        if 2 * len(rows) < self._bits.shape[-1]:  # selecting pays only for few rows
-            sums = _weighted_sums(self._bits.take(rows, axis=-1), weights, bit_count)
+        word_count, count = self._words.shape
+        exact = vector * self._step
+        # Rounding adds up to a half to each weight.
+        unit = max(float(np.abs(exact).sum()), _SMALLEST) / (_MAX_TOTAL_WEIGHT - len(exact) / 2)
+        weights = np.zeros(_CODES_PER_WORD * word_count, np.int32)
+        weights[: len(exact)] = np.rint(exact / unit)
+        if 2 * len(rows) < count:  # selecting first is faster only for few rows
+            sums = _weighted_sums(self._words.take(rows, axis=1), weights)
         else:
-            sums = _weighted_sums(self._bits, weights, bit_count).take(rows)
-        offset = float(vector @ self._mean) - unit * _MEAN_CODE * int(weights.sum())
+            sums = _weighted_sums(self._words.copy(), weights).take(rows)
+        offset = float(vector @ self._mean) - unit * _MAX_CODE / 2 * int(weights.sum())
         return sums.astype(np.float32) * np.float32(unit) + np.float32(offset)
 
 
-def _round_weights(weights: Floats) -> tuple[NDArray[np.int32], float, int]:
-    """Round weights to integers. Returns these, the value of 1, and their bits with the sign."""
-    largest = max(float(np.abs(weights).max()), _SMALLEST)
-    shares = weights / largest
-    max_step = _MAX_ROUNDING_STEP * math.sqrt(max(float(shares @ shares), 1) / len(shares))
-    magnitude_bits = math.ceil(1 / max_step).bit_length()
-    top = 2**magnitude_bits - 1
-    return np.rint(shares * top).astype(np.int32), largest / top, magnitude_bits + 1
+def _weighted_sums(words: NDArray[np.uint16], weights: NDArray[np.int32]) -> NDArray[np.int32]:
+    """For each column of `words`, the sum of its codes times the weights. Overwrites `words`.
 
-
-def _weighted_sums(
-    code_bits: NDArray[np.uint64], weights: NDArray[np.int32], bit_count: int
-) -> NDArray[np.int32]:
-    """For each vector, the sum of its codes times the weights."""
-    sums = np.zeros(code_bits.shape[-1], np.int32)
-    common = np.empty_like(code_bits[0])
-    for place, weight_bits in enumerate(_bit_planes(weights, bit_count)):
-        # In two's complement, the highest bit has a negative value.
-        value = np.int32(-(2**place) if place == bit_count - 1 else 2**place)
-        for code_value, bits in zip((1, 2), code_bits, strict=True):
-            np.bitwise_and(bits, weight_bits[:, np.newaxis], out=common)
-            sums += code_value * value * np.bitwise_count(common).sum(axis=0, dtype=np.uint16)
-    return sums
-
-
-def _bit_planes(numbers: NDArray[np.integer], bit_count: int) -> NDArray[np.uint64]:
-    """For each of the lowest bits, that bit of all numbers, as words along the last axis."""
-    *others, length = numbers.shape
-    bits = np.zeros((bit_count, *others, math.ceil(length / _WORD_BITS) * _WORD_BITS), np.bool_)
-    for place in range(bit_count):
-        bits[place, ..., :length] = numbers & 1 << place
-    return np.packbits(bits, axis=-1).view(np.uint64)
+    A word that is shifted to one code still holds the codes above it: it equals that code plus four
+    times the next shifted word. The factor of the next word takes this part out again, which saves
+    a pass for masking. Overflows on the way cancel out, because the result fits 16 bits.
+    """
+    factors = weights.reshape(_CODES_PER_WORD, -1).copy()
+    factors[1:] -= factors[:-1] << _CODE_BITS
+    lowest = _MAX_CODE * int(weights[weights < 0].sum())
+    above_lowest = np.full(words.shape[1], -lowest, np.uint16)
+    for factor in factors.astype(np.uint16):
+        above_lowest += np.einsum("wv,w->v", words, factor)
+        words >>= _CODE_BITS
+    return above_lowest.astype(np.int32) + lowest
