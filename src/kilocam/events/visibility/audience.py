@@ -84,7 +84,7 @@ async def show_events(
     covered = [whole_event(e) for e in events if has_hidden_picture(e, masks.get(e.camera, ()))]
     starts = {each.id: (each.start_us, each.start_us) for each in covered}
     found: dict[str, Event] = {}
-    if source and (asked := _list_parcel_people(events, masks) | starts):
+    if source and (asked := _list_couriers(events, masks) | starts):
         with reading_through(MaskedTables(tenant, masks=masks)):
             found = {each.id: each for each in await _read_again(source, tenant, asked)}
     shown: list[Event | None] = []
@@ -112,7 +112,7 @@ async def show_to_audience(
     return await show_events(source, tenant, events, masks) if masks else events
 
 
-def _list_parcel_people(
+def _list_couriers(
     events: Sequence[Event], masks: Mapping[str, Redactions]
 ) -> dict[str, tuple[int, int]]:
     """The person events that parcels at masked cameras refer to, each with bounds for its start."""
