@@ -1,6 +1,7 @@
 """An HTTP server on 127.0.0.1 that gives one file under every path, and can fail in set ways."""
 
 import hashlib
+import socket
 import threading
 from contextlib import suppress
 from dataclasses import dataclass
@@ -10,7 +11,17 @@ from typing import Self
 
 from kilocam.analysis.model_catalogue.download.http_download import RemoteFile
 
-CLOSED_PORT = "http://127.0.0.1:9"
+
+def _hold_closed_port() -> int:
+    """A port that refuses connections, and that no other program gets while this process lives."""
+    held = socket.socket()
+    held.bind(("127.0.0.1", 0))
+    port = held.getsockname()[1]
+    held.detach()
+    return port
+
+
+CLOSED_PORT = f"http://127.0.0.1:{_hold_closed_port()}"
 
 
 @dataclass

@@ -2,10 +2,7 @@
 
 import json
 import time
-import urllib.error
-import urllib.request
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from http.client import HTTPException
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode, urlsplit
@@ -51,10 +48,7 @@ class ApiClient:
         self._server = server.rstrip("/")
         self.token = token
         # A proxy of the environment would get the token, and cannot reach this machine's loopback.
-        proxies: dict[str, str] | None = (
-            {} if is_loopback(urlsplit(server).hostname or "") else None
-        )
-        self._opener = urllib.request.build_opener(urllib.request.ProxyHandler(proxies))
+        self._proxy = "" if is_loopback(urlsplit(server).hostname or "") else None
 
     @classmethod
     def from_options(cls, server: str | None, token: str | None, data: Path) -> ApiClient:
@@ -106,28 +100,30 @@ class ApiClient:
         Raises:
             ServerError: the server refused, or cannot be reached.
         """
+        from kilocam.core.network import http_clients  # slow, and most commands send nothing
+
         wanted = {k: v for k, v in (query or {}).items() if v is not None}
         url = self.address(path) + (f"?{urlencode(wanted, doseq=True)}" if wanted else "")
         usual = {"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"}
         usual |= {"Accept": EVENT_STREAM} if path in STREAMED_PATHS else {}
-        request = urllib.request.Request(  # noqa: S310 - the scheme was checked
-            url,
-            method=method,
-            data=content if body is None else json.dumps(body).encode(),
-            headers={**usual, **(headers or {})},
-        )
         try:
-            with self._opener.open(request, timeout=wait_s) as answer:
-                text, media_type = answer.read(), answer.headers.get_content_type()
-        except urllib.error.HTTPError as error:
-            with error:
-                raise ServerError(_detail(error), error.code) from None
-        except (OSError, HTTPException) as error:
-            reason = getattr(error, "reason", error)
+            with http_clients.open_blocking_client(wait_s, proxy=self._proxy) as client:
+                answer = client.request(
+                    method,
+                    url,
+                    content=content if body is None else json.dumps(body).encode(),
+                    headers={**usual, **(headers or {})},
+                )
+        except http_clients.REQUEST_ERRORS as error:
+            reason = http_clients.describe_request_error(error)
             raise ServerError(
                 f"{self._server} cannot be reached ({reason}); is the server running?"
             ) from None
-        if media_type == EVENT_STREAM:
+        text = answer.content
+        if not answer.is_success:
+            status = f"the server answered {answer.status_code} {answer.reason_phrase}"
+            raise ServerError(_detail(text) or status, answer.status_code)
+        if answer.headers.get("Content-Type", "").startswith(EVENT_STREAM):
             is_answer, outcome = read_outcome(text)
             if not is_answer:
                 raise ServerError(outcome["detail"], outcome["status"])
@@ -164,8 +160,8 @@ def _is_on_this_machine(server: str, own_address: str) -> bool:
     return server.rstrip("/") == own_address.rstrip("/") or is_loopback(host)
 
 
-def _detail(error: urllib.error.HTTPError) -> str:
+def _detail(problem: bytes) -> str:
     try:
-        return str(json.loads(error.read())["detail"])
+        return str(json.loads(problem)["detail"])
     except ValueError, KeyError, TypeError:
-        return f"the server answered {error.code} {error.reason}"
+        return ""

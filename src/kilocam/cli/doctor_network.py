@@ -3,24 +3,28 @@
 import asyncio
 import re
 import socket
-import ssl
-import urllib.request
 from collections.abc import Iterator
 from email.message import EmailMessage
 from email.utils import formatdate, make_msgid
-from http.client import HTTPException
 
 from kilocam.alerts.notifications.smtp import MailError, SmtpMailer
 from kilocam.cli.check_result import CheckResult
 from kilocam.core.files import read_text_or_empty
 from kilocam.core.languages import translate, use_language
+from kilocam.core.network.http_clients import (
+    REQUEST_ERRORS,
+    describe_request_error,
+    open_blocking_client,
+)
 from kilocam.core.settings import OidcSettings, Settings
 from kilocam.core.settings.http import split_address
-from kilocam.fleet.accounts.oidc_provider import OidcProvider, ProviderFailed
+from kilocam.fleet.accounts.oidc_errors import ProviderFailed
+from kilocam.fleet.accounts.oidc_provider import OidcProvider
 from kilocam.run.installation.installation import Installation
 from kilocam.run.supervisor.status import running_supervisor
 
 _WAIT_S = 15.0
+_PAGE_START_BYTES = 1 << 16
 
 
 def examine_mail(settings: Settings, *, sends: bool = False) -> Iterator[CheckResult]:
@@ -68,13 +72,18 @@ def examine_public_url(installation: Installation) -> Iterator[CheckResult]:
     url = installation.settings.http.public_url.rstrip("/")
     if not url or running_supervisor(installation.data.run) is None:
         return
-    # No secret is sent, and a self-signed certificate is usual.
-    tls = urllib.request.HTTPSHandler(context=ssl._create_unverified_context())  # noqa: S323
     try:
-        with urllib.request.build_opener(tls).open(f"{url}/", timeout=_WAIT_S) as page:
-            problem = "" if b"Kilocam" in page.read(1 << 16) else "another program answers there"
-    except (OSError, HTTPException, ValueError) as error:
-        problem = str(getattr(error, "reason", error))
+        # No secret is sent, and a self-signed certificate is usual.
+        with (
+            open_blocking_client(_WAIT_S, verify=False) as client,
+            client.stream("GET", f"{url}/") as page,
+        ):
+            is_kilocam = b"Kilocam" in next(page.iter_raw(_PAGE_START_BYTES), b"")
+        problem = "" if is_kilocam else "another program answers there"
+        if not page.is_success:
+            problem = f"HTTP Error {page.status_code}: {page.reason_phrase}"
+    except REQUEST_ERRORS as error:
+        problem = describe_request_error(error)
     yield CheckResult(
         name="public address",
         ok=not problem,

@@ -6,7 +6,6 @@ The libraries are imported on first use, because they delay the start.
 import asyncio
 import base64
 import hmac
-import logging
 import re
 import ssl
 from collections.abc import AsyncIterator
@@ -142,7 +141,9 @@ class PushSender:
         """Send a message; return the problem, which is `GONE` for an ended subscription."""
         import httpx2
 
-        logging.getLogger("httpx2").setLevel(logging.WARNING)  # it logs the secret endpoint
+        from kilocam.core.network.http_clients import silence_request_log
+
+        silence_request_log()
         if wait_s := self.wait_s(device):
             return f"the push service is busy: it takes the next message in {wait_s:.0f} s"
         try:

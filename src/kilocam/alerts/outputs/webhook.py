@@ -14,7 +14,6 @@ import asyncio
 import hashlib
 import hmac
 import json
-import logging
 import ssl
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
@@ -26,6 +25,7 @@ import httpx2
 from kilocam.alerts.outputs.errors import OutputRefused, OutputUnavailable
 from kilocam.alerts.outputs.interfaces import SCHEMA, VERSION, OpenAddress, OutgoingEvent
 from kilocam.core import Clock, now_us, parse_retry_after
+from kilocam.core.network.http_clients import open_async_client
 from kilocam.core.network.outgoing import create_client_context
 from kilocam.core.settings import StreamSettings
 
@@ -182,19 +182,8 @@ def open_client(
     answer_s: float = ANSWER_S, *, proxy: str = "", context: ssl.SSLContext | None = None
 ) -> httpx2.AsyncClient:
     """Create an HTTP client; the caller closes it. Without a `context` that takes milliseconds."""
-    logging.getLogger("httpx2").setLevel(
-        logging.WARNING
-    )  # it logs complete addresses, which may be secret
-    context = context or create_client_context()
-    to_proxy = context if proxy.startswith("https:") else None
-    return httpx2.AsyncClient(
-        headers={"User-Agent": "kilocam"},
-        timeout=httpx2.Timeout(answer_s, connect=CONNECT_S),
-        trust_env=False,  # no proxies or logins from the environment
-        verify=context,
-        proxy=httpx2.Proxy(proxy, ssl_context=to_proxy) if proxy else None,
-        follow_redirects=False,
-    )
+    timeout = httpx2.Timeout(answer_s, connect=CONNECT_S)
+    return open_async_client(context or create_client_context(), timeout, proxy=proxy)
 
 
 def signature(secret: bytes, moment: int, body: bytes) -> str:

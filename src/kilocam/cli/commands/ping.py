@@ -1,8 +1,7 @@
 """`kilocam ping`: the health check of containers."""
 
-import http.client
 import os
-from contextlib import closing, suppress
+from contextlib import suppress
 from http import HTTPStatus
 from pathlib import Path
 
@@ -45,11 +44,19 @@ def _api_address(data: DataDir) -> str:
 
 
 def _ask_api(address: str) -> None:
+    from kilocam.core.network.http_clients import (
+        REQUEST_ERRORS,
+        describe_request_error,
+        open_blocking_client,
+    )
+
     try:
-        with closing(http.client.HTTPConnection(address, timeout=_TIMEOUT_S)) as connection:
-            connection.request("GET", "/healthz")
-            status = connection.getresponse().status
-    except (OSError, ValueError, http.client.HTTPException) as error:
-        raise KilocamError(f"Kilocam does not answer at {address} ({error}): see its log") from None
+        with open_blocking_client(_TIMEOUT_S, proxy="") as client:
+            status = client.get(f"http://{address}/healthz", follow_redirects=False).status_code
+    except REQUEST_ERRORS as error:
+        reason = describe_request_error(error)
+        raise KilocamError(
+            f"Kilocam does not answer at {address} ({reason}): see its log"
+        ) from None
     if status != HTTPStatus.OK:
         raise KilocamError(f"{address} answers /healthz with status {status}: see Kilocam's log")

@@ -4,7 +4,6 @@ Redirects are not followed, so the key reaches no other host.
 """
 
 import asyncio
-import logging
 import re
 import ssl
 from collections.abc import AsyncIterator, Mapping
@@ -17,6 +16,7 @@ from kilocam.core import Clock, parse_retry_after
 from kilocam.core.llm.endpoint import LlmEndpoint
 from kilocam.core.llm.error_body import refusal_reason, requested_wait_us
 from kilocam.core.llm.errors import LlmError, LlmFailure
+from kilocam.core.network.http_clients import UNCOMPRESSED, open_async_client
 from kilocam.core.network.outgoing import create_client_context, describe_proxy, find_cause
 
 CONNECT_S = 10.0
@@ -41,7 +41,6 @@ class EndpointTransport:
     """The connections to one endpoint. Its methods raise `LlmError`."""
 
     def __init__(self, endpoint: LlmEndpoint, limit_s: float, clock: Clock) -> None:
-        logging.getLogger("httpx2").setLevel(logging.WARNING)  # INFO has a line for each request
         self.endpoint, self._limit_s, self._clock = endpoint, limit_s, clock
         self._context = create_client_context()
         self._client = self._open_client()
@@ -90,17 +89,12 @@ class EndpointTransport:
         return first
 
     def _open_client(self) -> httpx2.AsyncClient:
-        key, proxy, context = self.endpoint.api_key, self.endpoint.proxy, self._context
-        to_proxy = context if proxy.startswith("https:") else None
-        return httpx2.AsyncClient(
-            headers={
-                "Accept-Encoding": "identity",  # a small response cannot grow when decompressed
-                **({"Authorization": f"Bearer {key}"} if key else {}),
-            },
-            timeout=httpx2.Timeout(self._limit_s, connect=CONNECT_S),
-            trust_env=False,  # no proxy of the environment gets pictures or the key
-            verify=context,
-            proxy=httpx2.Proxy(proxy, ssl_context=to_proxy) if proxy else None,
+        key = self.endpoint.api_key
+        return open_async_client(
+            self._context,
+            httpx2.Timeout(self._limit_s, connect=CONNECT_S),
+            proxy=self.endpoint.proxy,
+            headers=UNCOMPRESSED | ({"Authorization": f"Bearer {key}"} if key else {}),
         )
 
     @asynccontextmanager

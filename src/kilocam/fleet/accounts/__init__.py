@@ -8,7 +8,7 @@ Start reading at: `user.py`, then `directory.py`.
 from kilocam.fleet.accounts.credentials import Credentials
 from kilocam.fleet.accounts.directory import IngressVisitor, UserDirectory
 from kilocam.fleet.accounts.oidc import OidcClient
-from kilocam.fleet.accounts.oidc_provider import ProviderFailed
+from kilocam.fleet.accounts.oidc_errors import ProviderFailed
 from kilocam.fleet.accounts.passkeys import Passkeys
 from kilocam.fleet.accounts.passwords import hash_password, verify_password
 from kilocam.fleet.accounts.user import Grant, RemovedUser, User, UserRole, user_id

@@ -3,30 +3,23 @@
 The provider's configuration and keys are read at each sign-in, so a rotated key works at once.
 """
 
-import base64
-import hashlib
 import logging
 import secrets
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from urllib.parse import urlencode
 
 from kilocam.core import KilocamError, now_us
 from kilocam.core.settings import OidcSettings
 from kilocam.fleet import FleetUnavailable, Principal, Unauthenticated
 from kilocam.fleet.accounts.directory import UserDirectory
+from kilocam.fleet.accounts.oidc_errors import ProviderFailed, provider_refusal
 from kilocam.fleet.accounts.oidc_groups import (
     explain_missing_groups,
     has_too_many_groups,
     list_names,
 )
-from kilocam.fleet.accounts.oidc_provider import (
-    Json,
-    OidcProvider,
-    ProviderFailed,
-    provider_refusal,
-)
+from kilocam.fleet.accounts.oidc_provider import Json, OidcProvider
 from kilocam.fleet.accounts.oidc_users import name_of, read_groups, roles_of
 from kilocam.fleet.accounts.refresh_tokens import CONFIRMED_US, RefreshTokens
 from kilocam.fleet.accounts.sessions import SessionManager
@@ -74,23 +67,18 @@ class OidcClient:
         With `offline`, it asks for a lasting refresh token if the provider offers one.
         """
         flow = {name: secrets.token_urlsafe(32) for name in ("state", "nonce", "verifier")}
-        challenge = base64.urlsafe_b64encode(hashlib.sha256(flow["verifier"].encode()).digest())
         with _log_failure():
             provider = await OidcProvider.discover(self._settings)
         scopes, offered = self._settings.scopes, provider.configuration.get("scopes_supported")
         if offline and isinstance(offered, list) and _OFFLINE in offered and _OFFLINE not in scopes:
             scopes, flow["added_scope"] = f"{scopes} {_OFFLINE}", _OFFLINE
-        url = _with_query(
-            provider.configuration["authorization_endpoint"],
-            response_type="code",
-            client_id=self._settings.client_id,
+        url = await provider.sign_in_url(
+            redirect_uri,
             scope=scopes,
             access_type="offline",  # Google has this in place of the scope
-            redirect_uri=redirect_uri,
             state=flow["state"],
             nonce=flow["nonce"],
-            code_challenge=challenge.decode().rstrip("="),
-            code_challenge_method="S256",
+            code_verifier=flow["verifier"],
         )
         return url, self._sessions.sign("oidc", flow, now_us() + _FLOW_US)
 
@@ -114,9 +102,7 @@ class OidcClient:
             if not isinstance(id_token := tokens.get("id_token"), str):
                 remedy = "ask an administrator to add openid to oidc.scopes"
                 raise ProviderFailed("sent no ID token", remedy)
-            claims = await provider.verify_id_token(id_token)
-            if claims.get("nonce") != flow["nonce"]:
-                raise ProviderFailed("answered another sign-in")
+            claims = await provider.verify_id_token(id_token, flow["nonce"])
             claims, groups = await read_groups(
                 provider, self._settings, claims, str(tokens.get("access_token"))
             )
@@ -124,16 +110,10 @@ class OidcClient:
         return OidcSignIn(principal, now_us() + self._settings.session, id_token)
 
     async def sign_out_url(self, back: str, id_token: str) -> str:
-        """The page that ends the session at the provider; `back` if it has none.
-
-        Without the ID token, providers may refuse to lead back (RP-Initiated Logout section 3).
-        """
+        """The page that ends the session at the provider; `back` if it has none."""
         with _log_failure():
             provider = await OidcProvider.discover(self._settings)
-        if endpoint := provider.configuration.get("end_session_endpoint"):
-            more = {"id_token_hint": id_token, "post_logout_redirect_uri": back} if id_token else {}
-            return _with_query(endpoint, client_id=self._settings.client_id, **more)
-        return back
+        return provider.sign_out_url(back, id_token)
 
     async def _admit(self, claims: Json, groups: list[str] | None, refresh_token: str) -> Principal:
         """Store the user with the permissions of the groups; an unchanged one needs no database.
@@ -183,10 +163,6 @@ class OidcClient:
             "none of your groups has a role here: ask an administrator to add one to oidc.roles. "
             f"The provider sent these groups: {list_names(groups, max_length)}"
         )
-
-
-def _with_query(url: str, **query: str) -> str:
-    return f"{url}{'&' if '?' in url else '?'}{urlencode(query)}"
 
 
 @contextmanager

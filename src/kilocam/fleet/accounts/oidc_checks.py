@@ -13,8 +13,9 @@ from kilocam.core.failures import LastingFailure
 from kilocam.core.settings import OidcSettings
 from kilocam.fleet import DecryptionFailed, FleetNotFound
 from kilocam.fleet.accounts.directory import UserDirectory
+from kilocam.fleet.accounts.oidc_errors import ProviderFailed
 from kilocam.fleet.accounts.oidc_groups import has_too_many_groups
-from kilocam.fleet.accounts.oidc_provider import Json, OidcProvider, ProviderFailed
+from kilocam.fleet.accounts.oidc_provider import Json, OidcProvider
 from kilocam.fleet.accounts.oidc_users import read_groups, roles_of
 from kilocam.fleet.accounts.refresh_tokens import CONFIRMED_US, RefreshToken, RefreshTokens
 from kilocam.fleet.accounts.user import REFUSED_US, User, external_user_id

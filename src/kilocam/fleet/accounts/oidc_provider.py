@@ -1,56 +1,17 @@
-"""Requests to an OpenID Connect provider, and checks of its tokens."""
+"""What Kilocam asks of an OpenID Connect provider. Authlib speaks the protocol."""
 
-import asyncio
-import json
-from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Any
-from urllib.parse import quote_plus
+from typing import TYPE_CHECKING, Any
+from urllib.parse import quote, urlencode
 
-from kilocam.core import KilocamError
 from kilocam.core.settings import OidcSettings
+from kilocam.fleet.accounts.oidc_errors import ProviderFailed
+
+if TYPE_CHECKING:
+    from kilocam.fleet.accounts.oidc_authlib import AuthlibApp
 
 Json = dict[str, Any]
-_TIMEOUT_S = 15
-_MAX_ANSWER_BYTES = 1 << 20
-_UNCOMPRESSED = {"Accept-Encoding": "identity"}
-"""A decompressor keeps all that follows its data, so the limit would not hold."""
-_ALGORITHMS = ["RS256", "RS384", "RS512", "PS256", "ES256", "ES384", "ES512", "EdDSA"]
 _ENDPOINTS = ("issuer", "authorization_endpoint", "token_endpoint", "jwks_uri")
-_RETRY = "try again later, or ask an administrator to check the settings in [oidc]"
-_CHECK_CLIENT = (
-    "ask an administrator to check oidc.client_id and oidc.client_secret, which may have expired"
-)
-_SET_KEY = "ask an administrator to choose an RSA or EC signing key for Kilocam at the provider"
-_REMEDIES = {
-    "access_denied": "try again, or ask an administrator for access to Kilocam at the provider",
-    "invalid_client": _CHECK_CLIENT,
-    "unauthorized_client": _CHECK_CLIENT,
-    "invalid_scope": "ask an administrator to correct oidc.scopes",
-    "invalid_grant": "try again, or ask an administrator to check http.public_url",
-}
-"""By error code (RFC 6749 sections 4.1.2.1 and 5.2)."""
-
-
-class ProviderFailed(KilocamError):
-    """The provider does not answer, or not as it should; a refusal has `code` and HTTP `status`."""
-
-    def __init__(self, reason: str, remedy: str = _RETRY, code: str = "", status: int = 0) -> None:
-        super().__init__(f"the sign-in provider {reason}: {remedy}")
-        self.code, self.status = code, status
-
-
-def provider_refusal(
-    reason: str, answer: Mapping[str, object], secrets: Sequence[str] = (), status: int = 0
-) -> ProviderFailed:
-    """The error for an answer with `error` and `error_description`, without the `secrets`."""
-    code = str(answer.get("error") or "")
-    words = ": ".join(filter(None, (code, str(answer.get("error_description") or ""))))
-    for secret in filter(None, secrets):
-        words = words.replace(secret, "***")
-    words = "".join(filter(str.isprintable, " ".join(words.split())))[:250]
-    reason += f' and said "{words}"' if words else ""
-    return ProviderFailed(reason, _REMEDIES.get(code, _RETRY), code, status)
 
 
 class OidcProvider:
@@ -64,12 +25,17 @@ class OidcProvider:
     async def discover(cls, settings: OidcSettings) -> OidcProvider:
         """Read the configuration."""
         issuer = settings.issuer.rstrip("/")
-        found = await _request("GET", f"{issuer}/.well-known/openid-configuration")
+        app = cls(settings, {})._open()
+        found = await app.read_json(f"{issuer}/.well-known/openid-configuration")
         if not all(isinstance(found.get(name), str) for name in _ENDPOINTS):
             raise ProviderFailed("sent an incomplete configuration")
         if found["issuer"].rstrip("/") != issuer:
             raise ProviderFailed(f"names another issuer, {found['issuer'][:200]!r}")
         return cls(settings, found)
+
+    async def sign_in_url(self, redirect_uri: str, **query: str) -> str:
+        """The provider's page. Of `code_verifier` in the query it gets only the hash."""
+        return str((await self._open().create_authorization_url(redirect_uri, **query))["url"])
 
     async def redeem(self, **form: str) -> Json:
         """The tokens for a code."""
@@ -80,36 +46,28 @@ class OidcProvider:
         return await self._request_tokens(grant_type="refresh_token", refresh_token=token)
 
     async def _request_tokens(self, **form: str) -> Json:
-        client_id, secret, login = self._settings.client_id, self._settings.client_secret, None
-        methods = self.configuration.get("token_endpoint_auth_methods_supported")
-        if secret and (not methods or "client_secret_basic" in methods):
-            login = (quote_plus(client_id), quote_plus(secret))  # RFC 6749 section 2.3.1
-        else:
-            form |= {"client_id": client_id} | ({"client_secret": secret} if secret else {})
-        url, hidden = self.configuration["token_endpoint"], (secret, form.get("refresh_token", ""))
+        secret = form.get("refresh_token", "")
+        app = self._open(secret)
         try:
-            return await _request("POST", url, secrets=hidden, data=form, auth=login)
+            return await app.request_tokens(**form)
         except ProviderFailed as error:
-            if login in (None, (client_id, secret)) or not str(error).endswith(_CHECK_CLIENT):
+            login = self._settings.client_id + self._settings.client_secret
+            was_encoded = app.login_method == "client_secret_basic" and quote(login, "") != login
+            if not (error.is_about_client_login and was_encoded):
                 raise
         # Glewlwyd does not decode the login, so it refuses a secret with characters like + or /.
-        return await _request("POST", url, secrets=hidden, data=form, auth=(client_id, secret))
+        return await self._open(secret, is_login_encoded=False).request_tokens(**form)
 
-    async def verify_id_token(self, token: str) -> Json:
-        """The claims of an ID token (OpenID Connect Core section 3.1.3.7)."""
-        client_id = self._settings.client_id
-        claims = await self._decode(token, client_id)
-        is_shared = claims["aud"] not in (client_id, [client_id])
-        if (is_shared or "azp" in claims) and claims.get("azp") != client_id:
-            raise ProviderFailed(f"sent a token for another client (azp {claims.get('azp')!r:.80})")
-        return claims
+    async def verify_id_token(self, token: str, nonce: str | None = None) -> Json:
+        """The claims of an ID token. That of a sign-in must have its `nonce`."""
+        return await self._open().read_id_token(token, nonce)
 
     async def read_userinfo(self, access_token: str) -> Json:
         """The claims at the provider's UserInfo endpoint; none if it has none."""
         if not isinstance(url := self.configuration.get("userinfo_endpoint"), str):
             return {}
         bearer = {"Authorization": f"Bearer {access_token}"}
-        return await _request("GET", url, secrets=[access_token], headers=bearer)
+        return await self._open(access_token).read_json(url, bearer)
 
     async def read_access_token(self, access_token: str) -> Json:
         """The claims of an access token that the provider signed for this client; else none.
@@ -117,61 +75,26 @@ class OidcProvider:
         By default, Keycloak lists roles only there.
         """
         with suppress(ProviderFailed):
-            claims = await self._decode(access_token, None)
+            claims = await self._open().read_signed_token(access_token)
             if claims.get("azp", claims.get("client_id")) == self._settings.client_id:
                 return claims
         return {}
 
-    async def _decode(self, token: str, audience: str | None) -> Json:
-        import jwt  # only installations with a provider load it
+    def sign_out_url(self, back: str, id_token: str) -> str:
+        """The page that ends the session at the provider; `back` if it has none.
 
-        try:
-            header = jwt.get_unverified_header(token)
-            if (algorithm := str(header.get("alg"))).startswith("HS"):
-                raise ProviderFailed(f"signs by {algorithm:.10}, not with a public key", _SET_KEY)
-            published = await _request("GET", self.configuration["jwks_uri"])
-            if not published.get("keys"):
-                raise ProviderFailed("publishes no signing key", _SET_KEY)
-            keys, key_id = jwt.PyJWKSet.from_dict(published), header.get("kid")
-            return jwt.decode(
-                token,
-                jwt.Key.load((keys[key_id] if key_id else keys.keys[0]).key, algorithm),
-                _ALGORITHMS,
-                audience=audience,
-                issuer=self.configuration["issuer"],
-                leeway=60,
-                options={"require": ["exp", "sub"], "verify_aud": audience is not None},
-            )
-        except (jwt.PyJWTError, KeyError, TypeError) as error:
-            raise ProviderFailed(f"sent a token that is not valid ({error})") from None
+        Without the ID token, providers may refuse to lead back (RP-Initiated Logout section 3).
+        """
+        if not (url := self.configuration.get("end_session_endpoint")):
+            return back
+        query = {"client_id": self._settings.client_id}
+        query |= {"id_token_hint": id_token, "post_logout_redirect_uri": back} if id_token else {}
+        return f"{url}{'&' if '?' in url else '?'}{urlencode(query)}"
 
+    def _open(self, secret: str = "", *, is_login_encoded: bool = True) -> AuthlibApp:
+        # Only installations with a provider load the library.
+        from kilocam.fleet.accounts.oidc_authlib import AuthlibApp
 
-async def _request(method: str, url: str, *, secrets: Sequence[str] = (), **options: Any) -> Json:
-    """A JSON object from the provider; `options` are those of the HTTP client."""
-    import httpx2  # only installations with a provider load it
-
-    body = bytearray()
-    try:
-        async with (
-            asyncio.timeout(_TIMEOUT_S),
-            httpx2.AsyncClient(timeout=_TIMEOUT_S, headers=_UNCOMPRESSED) as client,
-            client.stream(method, url, **options) as answer,
-        ):
-            async for chunk in answer.aiter_raw():
-                body += chunk
-                if len(body) > _MAX_ANSWER_BYTES:
-                    raise ProviderFailed("sent too long an answer")
-    except (httpx2.HTTPError, httpx2.InvalidURL, TimeoutError) as error:
-        cause = str(error) if isinstance(error, httpx2.ConnectError) else type(error).__name__
-        raise ProviderFailed(f"cannot be reached ({cause:.200})") from None
-    found = None
-    with suppress(ValueError, TypeError):
-        found = dict(json.loads(body))
-    if not answer.is_success or (found and found.get("error")):
-        # Only the request for tokens is a POST; its 401 is about the client's login.
-        usual = {"error": "invalid_client"} if (method, answer.status_code) == ("POST", 401) else {}
-        reason = f"answered {answer.status_code} at {answer.url.path}"
-        raise provider_refusal(reason, usual | (found or {}), secrets, answer.status_code)
-    if found is None:
-        raise ProviderFailed("sent no JSON object")
-    return found
+        return AuthlibApp(
+            self._settings, self.configuration, secret=secret, is_login_encoded=is_login_encoded
+        )

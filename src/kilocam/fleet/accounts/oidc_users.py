@@ -1,8 +1,9 @@
 """The name and the roles of a user, from the answers of an OpenID Connect provider."""
 
 from kilocam.core.settings import OidcSettings
+from kilocam.fleet.accounts.oidc_errors import ProviderFailed
 from kilocam.fleet.accounts.oidc_groups import find_groups, has_too_many_groups
-from kilocam.fleet.accounts.oidc_provider import Json, OidcProvider, ProviderFailed
+from kilocam.fleet.accounts.oidc_provider import Json, OidcProvider
 from kilocam.fleet.accounts.user import Grant, printable_name
 
 

@@ -1,5 +1,6 @@
 """Downloads from a server that interrupts, redirects, stalls or sends another file."""
 
+import logging
 import random
 import ssl
 from collections.abc import Iterator
@@ -10,7 +11,7 @@ import pytest
 from tests.fakes.file_server import CLOSED_PORT, FileServer
 
 from kilocam.analysis.errors import SetupError
-from kilocam.analysis.model_catalogue.download import download_retries, http_download
+from kilocam.analysis.model_catalogue.download import download_retries, http_transfer
 from kilocam.analysis.model_catalogue.download.download_retries import DownloadRetries
 from kilocam.analysis.model_catalogue.download.http_download import DownloadOptions, download_file
 
@@ -88,7 +89,10 @@ def test_silent_server_is_given_up(server, target):
 
 
 @pytest.mark.parametrize("is_same", [True, False])
-def test_login_of_a_mirror_reaches_neither_other_servers_nor_messages(server, target, is_same):
+def test_login_of_a_mirror_reaches_neither_other_servers_nor_messages(
+    server, target, is_same, caplog
+):
+    caplog.set_level(logging.INFO)
     remote = server.remote("/moved/file")
     remote = replace(remote, url=remote.url.replace("//", "//ann:s3cret@"))
     with FileServer(CONTENT) as other:
@@ -99,20 +103,7 @@ def test_login_of_a_mirror_reaches_neither_other_servers_nor_messages(server, ta
 
     logins = [each.headers["Authorization"] for each in server.requests + other.requests]
     assert logins == ["Basic YW5uOnMzY3JldA==", logins[0] if is_same else None]
-    assert "s3cret" not in str(caught.value)
-
-
-@pytest.mark.parametrize(
-    ("first", "second", "is_same"),
-    [
-        ("https://mirror/a", "https://MIRROR:443/b", True),
-        ("http://mirror/a", "https://mirror/a", True),
-        ("https://mirror/a", "http://mirror/a", False),
-        ("https://mirror/a", "https://cdn.mirror/a", False),
-    ],
-)
-def test_same_server_is_never_plainer(first, second, is_same):
-    assert http_download._is_same_server(first, second) == is_same
+    assert "s3cret" not in str(caught.value) + caplog.text
 
 
 @pytest.mark.parametrize("fault", [0, 408, 429, 500, 502, 503, 504])
@@ -158,16 +149,17 @@ def test_authorities_are_checked_but_not_strictly(monkeypatch):
     context = ssl.create_default_context()
     context.verify_flags |= ssl.VERIFY_X509_STRICT  # the default since Python 3.13
     monkeypatch.setattr(ssl, "create_default_context", lambda: context)
-    http_download._opener(DownloadOptions())
+    http_transfer.load_authorities()
     assert not context.verify_flags & ssl.VERIFY_X509_STRICT
     assert context.verify_mode == ssl.CERT_REQUIRED
 
 
 def test_proxy_of_the_environment_is_used(server, target, monkeypatch):
     monkeypatch.setenv("http_proxy", server.url)
+    monkeypatch.setenv("all_proxy", server.url.replace("http", "socks"))  # as GNOME sets it
     monkeypatch.setenv("no_proxy", "")
-    download_file(replace(server.remote(), url="http://127.0.0.1:9/file"), target, ignore)
-    assert [each.path for each in server.requests] == ["http://127.0.0.1:9/file"]
+    download_file(replace(server.remote(), url=f"{CLOSED_PORT}/file"), target, ignore)
+    assert [each.path for each in server.requests] == [f"{CLOSED_PORT}/file"]
 
 
 def test_address_without_a_scheme_is_named_as_the_cause(server, target):

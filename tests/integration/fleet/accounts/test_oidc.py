@@ -11,6 +11,7 @@ import httpx
 import pytest
 from testlib.clock import FakeClock
 from testlib.ports import free_port
+from tests.fakes import oidc_mock
 from tests.fakes.whole_api import ok
 
 from kilocam.api.authentication import SESSION_COOKIE
@@ -33,7 +34,7 @@ class Provider(ExitStack):
     def start(self, *options):
         """Each start makes a new signing key; returns the published keys."""
         self.close()
-        command = [sys.executable, "-m", "oidc_provider_mock", "-p", str(self.port), *options]
+        command = [sys.executable, "-m", oidc_mock.__name__, "-p", str(self.port), *options]
         self.enter_context(process(command, stderr=subprocess.DEVNULL))
         self.http = self.enter_context(httpx.Client(base_url=self.url, timeout=60))
         return wait_until(self._keys, 60, "the provider")

@@ -1,10 +1,12 @@
 """Sign-in at a provider that answers as Keycloak, Entra ID, Authentik and others do."""
 
 import asyncio
+import hashlib
 import json
+import logging
 import threading
 import time
-from base64 import b64decode
+from base64 import b64decode, urlsafe_b64encode
 from dataclasses import replace
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qsl, unquote, urlsplit
@@ -19,7 +21,8 @@ from kilocam.core import DAY_US, HOUR_US, SystemClock, now_us
 from kilocam.core.failures import current_failures
 from kilocam.core.settings import OidcSettings
 from kilocam.fleet import TokenStore, Unauthenticated
-from kilocam.fleet.accounts.oidc_provider import OidcProvider, ProviderFailed
+from kilocam.fleet.accounts.oidc_errors import ProviderFailed
+from kilocam.fleet.accounts.oidc_provider import OidcProvider
 from kilocam.run.supervisor.logging_setup import redact
 
 pytestmark = pytest.mark.asyncio
@@ -31,6 +34,7 @@ class Handler(BaseHTTPRequestHandler):
     def do_GET(self):
         form = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
         self.server.refreshed += [v for name, v in parse_qsl(form) if name == "refresh_token"]
+        self.server.verifiers += [v for name, v in parse_qsl(form) if name == "code_verifier"]
         status, body = self.server.answers[self.path.rpartition("/")[2]]
         self.send_response(status)
         self.end_headers()
@@ -51,7 +55,7 @@ class Provider(ThreadingHTTPServer):
         configuration = {f"{each}_endpoint": f"{self.url}/{each}" for each in names}
         configuration |= {"issuer": self.url, "jwks_uri": f"{self.url}/keys"}
         public = jwt.algorithms.ECAlgorithm.to_jwk(self.key.public_key(), as_dict=True)
-        self.logins, self.refreshed = [], []
+        self.logins, self.refreshed, self.verifiers = [], [], []
         self.answers = {
             "openid-configuration": (200, configuration),
             "keys": (200, {"keys": [public]}),
@@ -59,6 +63,7 @@ class Provider(ThreadingHTTPServer):
 
     def sign(self, claims, key=None):
         usual = {"iss": self.url, "sub": "ann", "aud": "kilocam", "exp": int(time.time()) + 600}
+        usual["iat"] = int(time.time())
         algorithm = "HS256" if key == SECRET else "ES256"
         return jwt.encode(usual | claims, jwt.Key.load(key or self.key, algorithm), algorithm)
 
@@ -66,8 +71,8 @@ class Provider(ThreadingHTTPServer):
         self, client, claims, *, access="opaque", key=None, query=None, refresh=None, **answers
     ):
         """The problem that the page is given."""
-        asked = query_of(await client.get("/v1/session/oidc"))
-        self.id_token = self.sign(claims | {"nonce": asked["nonce"]}, key)
+        self.asked = asked = query_of(await client.get("/v1/session/oidc"))
+        self.id_token = self.sign({"nonce": asked["nonce"]} | claims, key)
         tokens = {"id_token": self.id_token, "access_token": access, "refresh_token": refresh}
         self.answers |= {"token": (200, tokens), "userinfo": (200, {"sub": "ann"})} | answers
         back = (query or {"code": "c"}) | {"state": asked["state"]}
@@ -126,6 +131,12 @@ async def test_mistakes_are_explained_on_the_page_and_in_the_log(api, provider, 
         (it, {"key": SECRET}, "signing key"),
         (it | {"aud": ["kilocam", "shop"], "azp": "shop"}, {}, "another client"),
         (it | {"aud": ["kilocam", "shop"]}, {}, "another client"),
+        (it | {"aud": "shop"}, {}, "another client"),
+        (it | {"nonce": "of another"}, {}, "another sign-in"),
+        (it | {"iss": "https://other.test"}, {}, "not valid"),
+        (it | {"exp": 1000}, {}, "expired"),
+        (it, {"key": ec.generate_private_key(ec.SECP256R1())}, "not valid"),
+        (it, {"token": (200, {"padding": "x" * (1 << 20)})}, "too long"),
         ({"groups": ["/it", "警備" * 500]}, {}, "'/it'"),
         ({"roles": ["it"]}, {}, "'groups' is missing among"),
     ):
@@ -134,6 +145,9 @@ async def test_mistakes_are_explained_on_the_page_and_in_the_log(api, provider, 
         assert words in redact(caplog.text)
         assert (await ann.get("/v1/session")).status_code == 401
     assert await provider.sign_in(ann, it | {"aud": ["kilocam", "shop"], "azp": "kilocam"}) == ""
+    assert await provider.sign_in(ann, it | {"amr": "pwd", "auth_time": "today"}) == ""
+    many = [f"group-{number:030}" for number in range(1500)]
+    assert await provider.sign_in(ann, {"groups": ["it", *many]}) == ""
 
     left_out = {"_claim_names": {"groups": "src1"}}
     assert "too many" in await provider.sign_in(api.client(), left_out, userinfo=(401, {}))
@@ -156,6 +170,16 @@ async def test_refused_secret_is_sent_again_without_encoding(provider, secret, e
     with pytest.raises(ProviderFailed, match=error):
         await found.redeem(code="c")
     assert provider.logins == [f"kilocam:{each}" for each in sent]
+
+
+async def test_code_is_redeemed_with_the_verifier_of_its_challenge(api, provider, caplog):
+    caplog.set_level(logging.DEBUG)
+    await provider.sign_in(api.client(), {"groups": ["it"]})
+    (verifier,) = provider.verifiers
+    challenge = urlsafe_b64encode(hashlib.sha256(verifier.encode()).digest()).rstrip(b"=")
+    assert provider.asked["code_challenge"] == challenge.decode()
+    assert provider.asked["code_challenge_method"] == "S256"
+    assert verifier not in str(provider.asked) + caplog.text
 
 
 async def test_sign_out_sends_the_id_token_or_asks_for_no_way_back(api, provider):

@@ -4,7 +4,7 @@ import tempfile
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
-import httpx
+import httpx2
 
 from kilocam.cli.bench.cpu_usage import UsageMeter
 from kilocam.cli.bench.lost_packets import camera_id
@@ -82,7 +82,7 @@ def import_films(server: BenchServer, files: Mapping[Path, PlayedFilm]) -> FilmR
     """Import each file into the camera with its number, until it is searchable."""
     log, meter = EventLog(), UsageMeter([server.pid])
     login = {"Authorization": f"Bearer {server.token}"}
-    with httpx.Client(base_url=server.url, headers=login, timeout=_IMPORT_S) as http:
+    with httpx2.Client(base_url=server.url, headers=login, timeout=_IMPORT_S) as http:
         for number, path in enumerate(files):
             with path.open("rb") as file:
                 upload = _checked(
@@ -113,7 +113,7 @@ def import_films(server: BenchServer, files: Mapping[Path, PlayedFilm]) -> FilmR
     )
 
 
-def _checked(answer: httpx.Response) -> httpx.Response:
+def _checked(answer: httpx2.Response) -> httpx2.Response:
     if answer.is_error:
         raise KilocamError(f"{answer.url.path}: {answer.text}")
     return answer
