@@ -1,29 +1,43 @@
 """Builds the page and the compiled modules into the package, for wheels and editable installs.
 
 The page is built with the Node that comes inside a wheel; nobody installs Node. A page that is not
-older than its sources is left alone. Each `_name.c` becomes an optional module (see
-`kilocam.core.compiled`); that needs a C compiler and Python's headers. `python hatch_build.py`
-builds only these modules, in place. With `KILOCAM_COMPILED=off`, a wheel gets none of them.
+older than its sources is left alone. Cython compiles the modules of `kilocam.core.compiled`;
+that needs a C compiler and Python's headers, and Kilocam also runs without it.
+`python hatch_build.py` builds only these modules. With `KILOCAM_COMPILED=off`, none is built.
 With `KILOCAM_PAGE=off`, an editable install builds no page, and so needs no packages from npm.
 """
 
 import os
+import runpy
 import shlex
+import shutil
 import subprocess
 import sys
 import sysconfig
-import zlib
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
-# Python rounds after each operation on floats, and the modules must give the same results.
+# Python rounds after each operation on floats, and compiled modules must give the same results.
 _C_FLAGS = ("-O2", "-shared", "-fPIC", "-fwrapv", "-ffp-contract=off", "-fstack-protector-strong")
+_CYTHON_DIRECTIVES = (
+    "language_level=3",
+    "annotation_typing=False",  # annotations are for mypy; C types stand in the .pxd file
+    "infer_types=True",
+    # Cameras' bytes are untrusted: a wrong index, overflow or None raises, and corrupts nothing.
+    "boundscheck=True",
+    "overflowcheck=True",
+    "nonecheck=True",
+    "auto_pickle=False",
+    "binding=False",
+)
 
 
 class BuildHook(BuildHookInterface):  # type: ignore[type-arg]
-    """npm install by the lock, the page's own build, then the C compiler."""
+    """npm install by the lock, the page's own build, then Cython."""
 
     PLUGIN_NAME = "custom"
 
@@ -42,49 +56,61 @@ class BuildHook(BuildHookInterface):  # type: ignore[type-arg]
         build_data["artifacts"] = ["src/kilocam/api/web/static/**"]
         # A source distribution has no compiled files, and an editable install uses them in place.
         is_compiled = self.target_name == "wheel" and os.environ.get("KILOCAM_COMPILED") != "off"
-        modules = build_modules(Path(self.root)) if is_compiled else []
-        if modules and version != "editable":
+        root, is_editable = Path(self.root), version == "editable"
+        folder = build_modules(root, may_reuse=is_editable) if is_compiled else None
+        if folder and not is_editable:
             platform = sysconfig.get_platform().replace("-", "_").replace(".", "_")
-            build_data["artifacts"] += [str(module.relative_to(self.root)) for module in modules]
-            build_data.update(pure_python=False, tag=f"cp314-abi3-{platform}")
+            python = f"cp{sysconfig.get_config_var('py_version_nodot')}"
+            build_data["artifacts"].append(f"{folder.relative_to(root)}/**")
+            build_data.update(pure_python=False, tag=f"{python}-{python}-{platform}")
 
 
-def build_modules(root: Path) -> list[Path]:
-    """Compile each C source of the package; returns the modules that were built."""
-    built = (_build_module(source) for source in _c_sources(root))
-    return [module for module in built if module is not None]
+def build_modules(root: Path, *, may_reuse: bool = False) -> Path | None:
+    """Compile all modules or none; returns their folder, or prints why there is none."""
+    package = root.absolute() / "src/kilocam"
+    layout = runpy.run_path(str(package / "core/compiled.py"))
+    folder: Path = layout["compiled_folder"](package)
+    if may_reuse and folder.is_dir():
+        return folder
+    shutil.rmtree(folder.parent, ignore_errors=True)  # running processes keep the old files
+    try:
+        with tempfile.TemporaryDirectory(dir=package, prefix="_compiled-") as name:
+            built = Path(name, folder.name)
+            with ThreadPoolExecutor(os.process_cpu_count()) as pool:
+                sources = layout["compiled_sources"](package)
+                list(pool.map(lambda source: _build_module(source, package, built), sources))
+            folder.parent.mkdir()
+            built.rename(folder)
+    except OSError as error:
+        reason = f"{error.filename}: {error.strerror}"
+    except subprocess.CalledProcessError as error:
+        reason = error.stderr.strip()
+    else:
+        return folder
+    sys.stderr.write(f"Kilocam records with uncompiled modules, which cost more CPU: {reason}\n")
+    return None
 
 
-def _c_sources(root: Path) -> list[Path]:
-    found = (root / "src/kilocam").rglob("_*.c")
-    return sorted(source for source in found if "node_modules" not in source.parts)
-
-
-def _build_module(source: Path) -> Path | None:
-    """Compile one module with `CC` and `CFLAGS`; if that fails, say so in one line."""
-    module = source.with_suffix(".abi3.so")
-    module.unlink(missing_ok=True)  # running processes keep the old file
-    files = [source, *sorted(source.parent.glob("*.h"))]
-    if b'core/compiled.h"' in source.read_bytes():
-        files.append(Path(__file__).parent / "src/kilocam/core/compiled.h")
-    argv = [
+def _build_module(source: Path, package: Path, folder: Path) -> None:
+    """Translate one module to C, and compile that with `CC` and `CFLAGS`."""
+    module = folder / source.relative_to(package).with_suffix(".so")
+    module.parent.mkdir(parents=True, exist_ok=True)
+    c_file = module.with_suffix(".c")
+    cython = [sys.executable, "-m", "cython", "-X", ",".join(_CYTHON_DIRECTIVES)]
+    compiler = [
         *shlex.split(os.environ.get("CC") or "cc"),
         *_C_FLAGS,
         *shlex.split(os.environ.get("CFLAGS", "")),
         f"-I{sysconfig.get_path('include')}",
-        f"-DSOURCE_CRC={zlib.crc32(b''.join(file.read_bytes() for file in files))}",
-        *(str(source), "-o", str(module), "-lm"),
     ]
-    try:
-        subprocess.run(argv, capture_output=True, text=True, errors="replace", check=True)
-    except OSError as error:
-        reason = f"{argv[0]}: {error.strerror}"
-    except subprocess.CalledProcessError as error:
-        reason = next((line for line in error.stderr.splitlines() if "error" in line), "cc failed")
-    else:
-        return module
-    sys.stderr.write(f"Kilocam uses slower code in Python in place of {source.name} ({reason})\n")
-    return None
+    for argv in (
+        [*cython, str(source.relative_to(package.parent)), "-o", str(c_file)],
+        [*compiler, str(c_file), "-o", str(module), "-lm"],
+    ):
+        subprocess.run(
+            argv, cwd=package.parent, capture_output=True, text=True, errors="replace", check=True
+        )
+    c_file.unlink()
 
 
 def _npm(folder: Path, *arguments: str) -> None:
@@ -100,5 +126,4 @@ def _npm(folder: Path, *arguments: str) -> None:
 
 
 if __name__ == "__main__":
-    project = Path(__file__).parent
-    sys.exit(len(build_modules(project)) != len(_c_sources(project)))
+    sys.exit(build_modules(Path(__file__).parent) is None)

@@ -69,8 +69,7 @@ def main() -> int:
     ]
     with tempfile.TemporaryDirectory(prefix="kilocam-quirks-") as folder:
         source = Path(folder)
-        # Without the compiled packet loop, the scanner uses the Python code that is changed here.
-        unused = shutil.ignore_patterns("node_modules", "*.so")
+        unused = shutil.ignore_patterns("node_modules", "_compiled")
         shutil.copytree(ROOT / "src" / "kilocam", source / "kilocam", ignore=unused)
         status = _run(source, sorted({each.test for each in wanted}))
         checks = [Check("all tests with the tolerances", status, "0", status == 0)]

@@ -23,8 +23,7 @@ from pathlib import Path
 from tools.platform_check import MACHINES, OLDEST_GLIBC, PYTHON
 
 ROOT = Path(__file__).parents[1]
-ZIG_STUBS = re.compile(r"__builtin_cpu_(supports|is)|target_clones")
-"""Zig compiles these tests of the CPU, but they always choose the slowest code."""
+_COMPILED_FOLDER = re.compile(r"/_compiled/\w+")
 
 
 class ReleaseError(Exception):
@@ -45,7 +44,7 @@ def install_tools(folder: Path) -> Path:
 def copy_headers(folder: Path) -> Path:
     """Copy Python's headers, so that they serve both CPUs.
 
-    The stable ABI depends on sizes and byte order only, which are the same for both. But Debian's
+    The modules depend on sizes and byte order only, which are the same for both. But Debian's
     `pyconfig.h` includes a file for each CPU, and only this machine's is installed.
     """
     include = Path(sysconfig.get_path("include"))
@@ -78,19 +77,6 @@ def compiler_env(python: Path, machine: str, headers: Path) -> dict[str, str]:
     }
 
 
-def check_sources(project: Path) -> None:
-    """Check that Zig's modules will be as fast as those of other compilers.
-
-    Raises:
-        ReleaseError: a source would never use the CPU's newer instructions.
-    """
-    for source in (project / "src").rglob("_*.c"):
-        if "node_modules" in source.parts:
-            continue
-        if found := ZIG_STUBS.search(source.read_text()):
-            raise ReleaseError(f"{source.name} uses {found[0]}, which Zig lacks; use <cpuid.h>")
-
-
 def check_contents(wheel: Path) -> None:
     """Check that a wheel has the page, and all compiled modules or, if it is pure, none.
 
@@ -98,10 +84,10 @@ def check_contents(wheel: Path) -> None:
         ReleaseError: a file is missing or must not be there.
     """
     with zipfile.ZipFile(wheel) as opened:
-        names = set(opened.namelist())
+        names = {_COMPILED_FOLDER.sub("", name) for name in opened.namelist()}
     wanted = {"kilocam/api/web/static/index.html"}
     if not wheel.name.endswith("-none-any.whl"):
-        wanted |= {name.removesuffix(".c") + ".abi3.so" for name in names if name.endswith(".c")}
+        wanted |= {name.removesuffix(".pxd") + ".so" for name in names if name.endswith(".pxd")}
     if missing := wanted - names:
         raise ReleaseError(f"{wheel.name} lacks {', '.join(sorted(missing))}")
     if surplus := {name for name in names if name.endswith(".so")} - wanted:
@@ -129,7 +115,6 @@ def build_release(work: Path) -> list[Path]:
     with tarfile.open(sources) as packed:
         packed.extractall(work / "sources")
     (project,) = (work / "sources").iterdir()
-    check_sources(project)
     wheels = []
     for machine in MACHINES:
         env = compiler_env(python, machine, headers)

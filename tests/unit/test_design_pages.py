@@ -8,8 +8,8 @@ import pytest
 
 ROOT = Path(__file__).parents[2]
 PAGES = [ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs/design").glob("*.md"))]
-_FILE = re.compile(r"`([a-z_][a-z0-9_/]*\.(?:py|sql|c|h|toml))`")
-_NOT_SOURCES = {"_name.c", "kilocam.toml"}
+_FILE = re.compile(r"`([a-z_][a-z0-9_/]*\.(?:py|pxd|sql|toml))`")
+_NOT_SOURCES = {"kilocam.toml"}
 
 
 @cache

@@ -4,10 +4,11 @@ import zipfile
 from pathlib import Path
 
 import pytest
-from tools.wheels import ROOT, ReleaseError, check_contents, check_sources
+from tools.wheels import ReleaseError, check_contents
 
-PAGE, SOURCE, MODULE = "kilocam/api/web/static/index.html", "kilocam/_a.c", "kilocam/_a.abi3.so"
-COMPILED, PURE = "k-1-cp314-abi3-manylinux_2_28_aarch64.whl", "k-1-py3-none-any.whl"
+PAGE = "kilocam/api/web/static/index.html"
+SOURCE, MODULE = "kilocam/log/a.pxd", "kilocam/_compiled/0123abcd/log/a.so"
+COMPILED, PURE = "k-1-cp314-cp314-manylinux_2_28_aarch64.whl", "k-1-py3-none-any.whl"
 
 
 def make_wheel(path: Path, *names: str) -> Path:
@@ -25,7 +26,7 @@ def test_complete_wheels_pass(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("wheel", "names", "keyword"),
     [
-        (COMPILED, [PAGE, SOURCE], "lacks kilocam/_a.abi3.so"),
+        (COMPILED, [PAGE, SOURCE], "lacks kilocam/log/a.so"),
         (COMPILED, [SOURCE, MODULE], "lacks kilocam/api/web"),
         (PURE, [PAGE, SOURCE, MODULE], "must not"),
     ],
@@ -33,13 +34,3 @@ def test_complete_wheels_pass(tmp_path: Path) -> None:
 def test_wrong_wheel_is_refused(tmp_path: Path, wheel: str, names: list[str], keyword: str) -> None:
     with pytest.raises(ReleaseError, match=keyword):
         check_contents(make_wheel(tmp_path / wheel, *names))
-
-
-def test_sources_need_nothing_that_zig_lacks(tmp_path: Path) -> None:
-    check_sources(ROOT)
-    (tmp_path / "src").mkdir()
-    (tmp_path / "src" / "_a.c").write_text(
-        'int has(void) { return __builtin_cpu_supports("avx2"); }'
-    )
-    with pytest.raises(ReleaseError, match="cpuid"):
-        check_sources(tmp_path)

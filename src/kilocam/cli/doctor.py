@@ -31,7 +31,6 @@ from kilocam.analysis.models.manifest import (
 )
 from kilocam.analysis.models.speech_models import SpeechModelChoice
 from kilocam.analysis.workers.worker_pool import PoolOptions, WorkerPool, worker_command
-from kilocam.cameras.ingest import scanner_name
 from kilocam.cli.check_result import CheckResult
 from kilocam.cli.doctor_health import examine_health
 from kilocam.cli.doctor_network import (
@@ -45,6 +44,7 @@ from kilocam.cli.doctor_shards import examine_shards
 from kilocam.cli.startup import check_cameras, choose_address, listen_address
 from kilocam.cli.sub_stream_offer import examine_sub_streams
 from kilocam.core import ConfigError, url_scheme
+from kilocam.core.compiled import describe_compiled
 from kilocam.core.data_dir import DataDir
 from kilocam.core.files import read_text_or_empty
 from kilocam.core.llm import llm_endpoint
@@ -85,7 +85,7 @@ def run_checks(installation: Installation, http: str | None = None) -> Iterator[
     for form in get_args(FormName):
         yield from examine_form(form, installation)
     yield examine_gstreamer(installation.settings)
-    yield CheckResult(name="packet scanner", ok=True, text=scanner_name())
+    yield CheckResult(name="packet scanner", ok=True, text=describe_compiled())
     yield examine_decoders(asyncio.run(try_devices()))
     missing = "missing; only `kilocam bench record` needs it (apt-get install ffmpeg)"
     yield CheckResult(name="ffmpeg", ok=True, text=shutil.which("ffmpeg") or missing)

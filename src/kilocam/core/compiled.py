@@ -1,62 +1,65 @@
-"""Loads the optional compiled modules.
+"""Lets the recorder and the simulator use the compiled form of their busiest modules.
 
-`hatch_build.py` builds each `_name.c` of the package into `_name.abi3.so`, if it can. The module
-contains the checksum of its source and of the headers beside it as `SOURCE_CRC`, also of
-`compiled.h` if it includes that. Its user can do the same work without it.
+Such a module is plain Python, with a `.pxd` file of C types beside it. `hatch_build.py` compiles
+both with Cython into `kilocam/_compiled/CHECKSUM`. The checksum covers the sources of all these
+modules, as they share the layouts of their classes. So after an edit, an upgrade or a step back,
+Python runs the sources until the next build.
+
+`hatch_build.py` runs this file before Kilocam is installed, so it imports only Python's modules.
 """
 
-import importlib
 import os
+import sys
 import zlib
-from collections.abc import Callable
+from collections.abc import MutableSequence
+from functools import cache
 from pathlib import Path
-from types import ModuleType
-from typing import NamedTuple
 
 COMPILED_VARIABLE = "KILOCAM_COMPILED"
-"""With the value `off`, this environment variable switches all compiled modules off.
-
-`off:luma,packet_loop` switches off only `_luma.c` and `_packet_loop.c`."""
-
-
-class CompiledModule(NamedTuple):
-    """Result of loading a compiled module."""
-
-    module: ModuleType | None
-    """None if the code in Python must be used."""
-    name: str
-    """`compiled`, or `Python` with the reason."""
+"""With the value `off`, this environment variable switches the compiled modules off."""
+PACKAGES = (
+    "cameras/ingest",
+    "cameras/ingest/activity",
+    "cameras/simulate",
+    "recording/log",
+    "recording/log/write",
+)
+"""The packages with compiled modules. Each calls `prefer_compiled` before it imports one."""
+_ROOT = Path(__file__).parents[1]
 
 
-def load_compiled(name: str) -> CompiledModule:
-    """Import a compiled module, unless it is switched off, missing, or built from other source.
-
-    Each call reads the source, so keep the result.
-
-    Args:
-        name: the full name, such as `kilocam.cameras.ingest._packet_loop`.
-    """
-    choice = os.environ.get(COMPILED_VARIABLE, "")
-    switched_off = choice.removeprefix("off:").split(",") if choice.startswith("off:") else []
-    if choice == "off" or name.rpartition("._")[2] in switched_off:
-        return CompiledModule(None, f"Python ({COMPILED_VARIABLE} is {choice})")
-    try:
-        module = importlib.import_module(name)
-        main = Path(module.__file__ or "").with_name(f"{name.rpartition('.')[2]}.c")
-        source = b"".join(file.read_bytes() for file in [main, *sorted(main.parent.glob("*.h"))])
-        if b'core/compiled.h"' in source:
-            source += Path(__file__).with_suffix(".h").read_bytes()
-    except ImportError, OSError:
-        return CompiledModule(None, "Python (the compiled one is not built)")
-    if zlib.crc32(source) != module.SOURCE_CRC:
-        return CompiledModule(None, "Python (the compiled one is out of date)")
-    return CompiledModule(module, "compiled")
+def compiled_sources(root: Path = _ROOT) -> list[Path]:
+    """The Python files to compile; `root` is the folder of the package `kilocam`."""
+    declarations = (file for package in PACKAGES for file in (root / package).glob("*.pxd"))
+    return sorted(file.with_suffix(".py") for file in declarations)
 
 
-def shared_with[State: type](module: ModuleType | None) -> Callable[[State], State]:
-    """Replace a class that has only slots for numbers by its namesake of a compiled module.
+def compiled_folder(root: Path = _ROOT) -> Path:
+    """The folder for the modules that this Python compiles from the present sources."""
+    checksum = zlib.crc32(sys.implementation.cache_tag.encode())
+    for source in compiled_sources(root):
+        checksum = zlib.crc32(source.read_bytes(), checksum)
+        checksum = zlib.crc32(source.with_suffix(".pxd").read_bytes(), checksum)
+    return root / "_compiled" / f"{checksum:08x}"
 
-    That type has the same attributes, but holds them as C numbers. The module reads them without a
-    lookup, and no number is an object of its own, which would miss the CPU's cache.
-    """
-    return lambda state: getattr(module, state.__name__) if module else state
+
+@cache
+def _choose_folder() -> tuple[Path | None, str]:
+    """The folder of compiled modules that this process uses, and `describe_compiled`."""
+    if os.environ.get(COMPILED_VARIABLE) == "off":
+        return None, f"Python ({COMPILED_VARIABLE} is off)"
+    if (folder := compiled_folder()).is_dir():
+        return folder, "compiled"
+    reason = "out of date" if folder.parent.is_dir() else "not built"
+    return None, f"Python (the compiled one is {reason})"
+
+
+def describe_compiled() -> str:
+    """`compiled` if this process uses the compiled modules; otherwise `Python` with the reason."""
+    return _choose_folder()[1]
+
+
+def prefer_compiled(package: str, path: MutableSequence[str]) -> None:
+    """Put the folder of a package's compiled modules first in its `__path__`, if they are used."""
+    if (folder := _choose_folder()[0]) is not None:
+        path.insert(0, str(folder.joinpath(*package.split(".")[1:])))

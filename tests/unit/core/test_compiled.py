@@ -1,66 +1,89 @@
-"""When a compiled module is used."""
+"""When the compiled modules are used."""
 
+import os
+import shutil
+import subprocess
 import sys
-import zlib
 from pathlib import Path
-from types import ModuleType
 
 import pytest
+from tests.fakes.compiled_modules import ROOT, TESTS
 
-from kilocam.core.compiled import COMPILED_VARIABLE, load_compiled
+from kilocam.core.compiled import (
+    COMPILED_VARIABLE,
+    PACKAGES,
+    compiled_folder,
+    compiled_sources,
+    describe_compiled,
+)
 from kilocam.core.settings import Settings
 
-NAME = "kilocam.core._example"
+PACKAGE = ROOT / "src/kilocam"
+SHOW_CHOICE = """
+import runpy, sys
+compiled, path = runpy.run_path(sys.argv[1]), ["sources"]
+compiled["prefer_compiled"]("kilocam.cameras.ingest", path)
+print(compiled["describe_compiled"](), path[0], sep="\\n")
+"""
 
 
 @pytest.fixture
-def source(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """The source of a module that is built."""
-    path = tmp_path / "_example.c"
-    path.write_bytes(b"int one;")
-    module = ModuleType(NAME)
-    vars(module).update(
-        __file__=str(tmp_path / "_example.abi3.so"), SOURCE_CRC=zlib.crc32(path.read_bytes())
-    )
-    monkeypatch.setitem(sys.modules, NAME, module)
-    monkeypatch.delenv(COMPILED_VARIABLE, raising=False)
-    return path
+def package(tmp_path: Path) -> Path:
+    """A package with one module to compile."""
+    (tmp_path / "core").mkdir()
+    shutil.copy(PACKAGE / "core/compiled.py", tmp_path / "core")
+    (tmp_path / "cameras/ingest").mkdir(parents=True)
+    (tmp_path / "cameras/ingest/loop.py").write_text("ONE = 1")
+    (tmp_path / "cameras/ingest/loop.pxd").write_text("cdef long ONE")
+    return tmp_path
 
 
-def test_module_of_this_source_is_used(source: Path) -> None:
-    assert load_compiled(NAME) == (sys.modules[NAME], "compiled")
+def choice(package: Path, variable: str = "") -> list[str]:
+    """What a new process says of the modules, and where it looks for them first."""
+    argv = [sys.executable, "-c", SHOW_CHOICE, package / "core/compiled.py"]
+    env = os.environ | {COMPILED_VARIABLE: variable}
+    return subprocess.check_output(argv, env=env, text=True).splitlines()
 
 
-def test_module_of_other_source_is_not_used(source: Path) -> None:
-    source.write_bytes(b"int two;")
-    assert load_compiled(NAME).module is None
-    assert "out of date" in load_compiled(NAME).name
+def test_modules_of_these_sources_are_used(package: Path) -> None:
+    compiled_folder(package).mkdir(parents=True)
+    assert choice(package) == ["compiled", str(compiled_folder(package) / "cameras/ingest")]
 
 
-def test_missing_module_is_no_error(source: Path) -> None:
-    assert load_compiled(f"{NAME}_too").module is None
-    assert "not built" in load_compiled(f"{NAME}_too").name
+@pytest.mark.parametrize("file", ["loop.py", "loop.pxd"])
+def test_modules_of_other_sources_are_not_used(package: Path, file: str) -> None:
+    compiled_folder(package).mkdir(parents=True)
+    (package / "cameras/ingest" / file).write_text("# changed")
+    assert choice(package) == ["Python (the compiled one is out of date)", "sources"]
 
 
-def test_variable_switches_modules_off(source: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_modules_are_no_error(package: Path) -> None:
+    assert choice(package) == ["Python (the compiled one is not built)", "sources"]
+
+
+def test_variable_switches_modules_off(package: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    compiled_folder(package).mkdir(parents=True)
+    assert choice(package, "off") == [f"Python ({COMPILED_VARIABLE} is off)", "sources"]
     monkeypatch.setenv(COMPILED_VARIABLE, "off")
-    assert load_compiled(NAME).module is None
-    assert COMPILED_VARIABLE in load_compiled(NAME).name
     Settings()  # accepts the name, although it is no setting
 
 
-@pytest.mark.parametrize(
-    ("choice", "is_used"),
-    [("off:example", False), ("off:luma,example", False), ("off:luma", True), ("example", True)],
-)
-def test_variable_switches_single_modules_off(
-    source: Path, monkeypatch: pytest.MonkeyPatch, choice: str, is_used: bool
-) -> None:
-    monkeypatch.setenv(COMPILED_VARIABLE, choice)
-    assert (load_compiled(NAME).module is not None) == is_used
+def test_each_file_of_c_types_is_in_a_package_that_prefers_compiled_modules() -> None:
+    declared = {file.with_suffix(".py") for file in PACKAGE.rglob("*.pxd")}
+    assert declared == set(compiled_sources())
+    for name in PACKAGES:
+        assert "prefer_compiled(__name__" in (PACKAGE / name / "__init__.py").read_text()
 
 
-def test_checksum_covers_the_shared_header(source: Path) -> None:
-    source.write_bytes(text := b'#include "../core/compiled.h"')
-    vars(sys.modules[NAME])["SOURCE_CRC"] = zlib.crc32(text)
-    assert "out of date" in load_compiled(NAME).name
+@pytest.mark.skipif(describe_compiled() != "compiled", reason="all tests run the sources")
+def test_modules_pass_their_tests_without_a_compiler(tmp_path: Path) -> None:
+    options = ["-q", "-p", "no:cacheprovider", f"--basetemp={tmp_path}"]
+    done = subprocess.run(
+        [sys.executable, "-m", "pytest", *options, *TESTS[1:]],
+        cwd=ROOT,
+        env=os.environ | {COMPILED_VARIABLE: "off"},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert done.returncode == 0, done.stdout

@@ -5,8 +5,11 @@ It knows neither files nor the message queue, and decodes nothing. Start reading
 `packet_scanner.py` and `piece_stamper.py`.
 """
 
+from kilocam.core.compiled import prefer_compiled
+
+prefer_compiled(__name__, __path__)
+
 from kilocam.cameras.ingest.camera_status import CameraSpec, CameraState, CameraStatus
-from kilocam.cameras.ingest.compiled_loop import scanner_name
 from kilocam.cameras.ingest.connect import (
     CameraConnection,
     Dialler,
@@ -34,5 +37,4 @@ __all__ = [
     "TrackReport",
     "advise_on_track",
     "connect",
-    "scanner_name",
 ]

@@ -9,9 +9,6 @@ media. After Moonfire NVR's `design/time.md`.
 
 from collections import deque
 
-from kilocam.cameras.ingest.compiled_loop import compiled_stamps
-from kilocam.core.compiled import shared_with
-
 WINDOW_US = 60_000_000
 BUCKET_US = 5_000_000
 MAX_SLEW_PPM = 500
@@ -19,37 +16,22 @@ STEP_US = 1_000_000
 SETTLING_US = 5_000_000
 
 
-@shared_with(compiled_stamps())
-class ClockState:
-    """The numbers of a `MediaClock`."""
+class MediaClock:
+    """Maps the media time of a session's reference track to wall time, in microseconds."""
 
     __slots__ = (
-        "_is_started",
-        "_last_us",
-        "_low",
-        "_low_until",
-        "_offset",
-        "_started_us",
+        "_buckets", "_is_started", "_last_us", "_low", "_low_until", "_offset", "_started_us",
         "_target",
-    )
-
-
-class MediaClock(ClockState):
-    """Maps the media time of a session's reference track to wall time, in microseconds.
-
-    `_piece_stamps.c` repeats `observe` for an offset that does not jump, with these constants.
-    """
-
-    __slots__ = ("_buckets",)
+    )  # fmt: skip
 
     def __init__(self) -> None:
         self._buckets: deque[tuple[int, int]] = deque()
         self._is_started = False
         self._started_us = self._last_us = self._offset = 0
         self._low = self._low_until = 0
-        """The minimum of the current bucket, and its end."""
+        """The least (arrival - media time) in the current 5 s bucket, and the bucket's end."""
         self._target = 0
-        """The minimum of all buckets."""
+        """The least (arrival - media time) of the last minute, towards which the offset moves."""
 
     def observe(self, media_us: int, arrival_us: int) -> bool:
         """Process the arrival time of a packet with `media_us`; True if the offset jumped."""
@@ -86,7 +68,7 @@ class MediaClock(ClockState):
         self._low_until += by_us
         self._started_us += by_us
         self._last_us += by_us
-        self._buckets = deque((at_us + by_us, low + by_us) for at_us, low in self._buckets)
+        self._buckets = deque([(at_us + by_us, low + by_us) for at_us, low in self._buckets])
 
     def wall_us(self, media_us: int) -> int:
         """Wall time of `media_us`; needs an earlier call of `observe`."""

@@ -6,33 +6,26 @@ quantiser of some other frames. `rtsp.resync` handles everything else: RTSP mess
 unknown channels. Packets on the video's channel that do not belong to it (`rtsp.TrackPacketFilter`)
 are stored but not counted.
 
-`_packet_loop.c` is the same loop in C, used where it is built. The loop here is its reference.
+This module is compiled (`core.compiled`), so its loop reads single bytes instead of unpacking them.
 """
 
 import struct
-from collections.abc import Callable
-from dataclasses import dataclass
-from functools import lru_cache, partial
+from functools import lru_cache
 from typing import NamedTuple
 
 from kilocam.cameras.ingest.activity.frame_complexity import (
     BEGIN,
     NO_COMPLEXITY,
-    NO_SKIPPABLE_PACKETS,
     OTHER,
     UNDECIDED,
     ActivityMeter,
-    ComplexitySampler,
-    SkippablePackets,
 )
 from kilocam.cameras.ingest.activity.h264 import H264ActivityMeter
 from kilocam.cameras.ingest.activity.h265 import H265ActivityMeter, NumberedH265ActivityMeter
 from kilocam.cameras.ingest.activity.jpeg import KEY_SPACING_S, JpegKeyFrames
 from kilocam.cameras.ingest.activity.mpeg4 import Mpeg4ActivityMeter
-from kilocam.cameras.ingest.compiled_loop import choose_loop, compiled_packet_loop
 from kilocam.cameras.ingest.errors import EndlessGarbage
 from kilocam.core import PieceFlag, Track
-from kilocam.core.compiled import shared_with
 from kilocam.media.rtsp import (
     RTCP,
     TrackPacketFilter,
@@ -47,12 +40,14 @@ from kilocam.media.rtsp.depacketize_mpeg4 import mpeg4_parameter_sets
 from kilocam.media.rtsp.interleaved import UNLIMITED_STEPS, garbage_before_last_frame
 
 MAX_PIECE_S = 0.5
-"""Maximum media time of a piece, unless it is changed."""
-_HEAD = struct.Struct(">HHBBHI").unpack_from
-"""`$` with channel, length, and RTP up to the timestamp. Fewer values are faster to unpack."""
-_REST = struct.Struct(">HII").unpack_from
-_HEAD_SIZE = 16
+"""Maximum media time of a piece, until `PieceScanner.limit_pieces` sets another."""
+_SEQ_TS_SSRC = struct.Struct(">HII").unpack_from
 _FRAME_SIZE = 4
+"""Bytes of the interleaved frame's header: `$`, channel and length."""
+_HEAD_SIZE = 16
+"""Bytes of the interleaved frame's header and the fixed part of the RTP header."""
+_NO_CHANNEL = 256
+"""No packet has this channel, as the frame's header has only one byte for it."""
 _MARKER = 0x80
 _BYE = 203
 """The RTCP packet type (RFC 3550 section 6.6)."""
@@ -63,8 +58,8 @@ _MAX_REORDERED = 17
 _SETS_BYTES = 4096
 """More than the size of parameter sets and SEI before a frame."""
 _MAX_CLOCK_RATE = 1 << 40
-"""A camera may state any number. All higher ones have the same effect on timestamps of 32 bits."""
-_DOLLAR = 0x2400
+"""Higher clock rates, which a camera may state, have the same effect on 32-bit timestamps."""
+_DOLLAR = 0x24
 _MASK = 0xFFFFFFFF
 _HALF = 0x80000000
 
@@ -98,29 +93,28 @@ class ScannedPiece(NamedTuple):
     onset: float
 
 
-@dataclass(slots=True)
 class _Scan:
-    """A piece while it is scanned. The scanner takes over its first six values at its end."""
+    """The state of a piece while it is scanned; `au` is the current access unit (a frame).
 
-    expected: int
-    last_ts: int
-    last_type: int
-    slice_search: int
-    au_bytes: int
-    """Bytes of the current access unit in earlier pieces."""
-    flags: int
-    data: bytes
-    start: int
-    pos: int
-    au_start: int
-    packets: int = 0
-    frames: int = 0
-    au_ts: int = -1
-    first_ts: int = -1
-    key_ts: int = -1
-    key_offset: int = -1
-    loss_at: int = -1
-    flags_before_loss: int = 0
+    It works on a copy of the scanner's numbers, because a scan may be dropped and repeated.
+    """
+
+    __slots__ = (
+        "au_bytes", "au_start", "au_ts", "data", "expected", "first_ts", "flags",
+        "flags_before_loss", "frames", "key_offset", "key_ts", "last_ts", "last_type", "loss_at",
+        "packets", "pos", "slice_search", "start", "stop",
+    )  # fmt: skip
+
+    def __init__(self, data: bytes, pos: int) -> None:
+        self.expected = self.last_ts = self.last_type = self.slice_search = self.flags = 0
+        self.au_bytes = 0
+        """Bytes of the current access unit in earlier pieces."""
+        self.data = data
+        self.start = self.pos = self.au_start = pos
+        self.packets = self.frames = self.flags_before_loss = 0
+        self.au_ts = self.first_ts = self.key_ts = self.key_offset = self.loss_at = -1
+        self.stop = _NEED_MORE
+        """Why the piece has ended."""
 
     def au_size(self) -> int:
         """Bytes of the current access unit so far."""
@@ -131,18 +125,7 @@ class _Scan:
         return self.key_offset == self.au_start - self.start
 
 
-@shared_with(compiled_packet_loop())
-class ScannerState:
-    """The numbers of a `PieceScanner` that its loop uses."""
-
-    __slots__ = (
-        "_au_bytes", "_back", "_expected", "_extended", "_flags", "_gop_frames", "_jump",
-        "_last_ts", "_last_type", "_limit", "_marked_type", "_piece_limit", "_plain_type",
-        "_reference", "_reports", "_slice_search",
-    )  # fmt: skip
-
-
-class PieceScanner(ScannerState):
+class PieceScanner:
     """Cuts the byte stream of a session into pieces of whole packets.
 
     Args:
@@ -157,8 +140,10 @@ class PieceScanner(ScannerState):
     """
 
     __slots__ = (
-        "_activity_meter", "_bye_prefix", "_channels", "_frame_starts", "_gop_ts", "_key_spacing",
-        "_last_key", "_packet_filter", "_scan", "_tail", "bye_received", "messages", "rtcp",
+        "_activity_meter", "_au_bytes", "_back", "_channels", "_expected", "_extended", "_flags",
+        "_gop_frames", "_gop_ts", "_is_channel", "_jump", "_key_spacing", "_last_key", "_last_ts",
+        "_last_type", "_limit", "_marked_type", "_packet_filter", "_piece_limit", "_plain_type",
+        "_reference", "_reports", "_slice_search", "_tail", "bye_received", "messages", "rtcp",
         "skipped", "steps_left",
     )  # fmt: skip
 
@@ -173,18 +158,17 @@ class PieceScanner(ScannerState):
         packet_filter: TrackPacketFilter | None = None,
         max_piece_s: float = MAX_PIECE_S,
     ) -> None:
-        self._reference = _DOLLAR | reference
-        self._reports = -1 if reports is None else _DOLLAR | reports
-        self._bye_prefix = self._reports.to_bytes(2, "big", signed=True)
+        self._reference = min(reference, _NO_CHANNEL)
+        self._reports = _NO_CHANNEL if reports is None else min(reports, _NO_CHANNEL)
         self._channels = channels
-        self._frame_starts = frozenset(_DOLLAR | channel for channel in channels)
+        self._is_channel = _channel_table(channels)
         self._packet_filter = packet_filter or TrackPacketFilter(None, clock_rate)
         self._plain_type = self._marked_type = -1
         """Second byte of the track's packets, without and with the marker bit."""
         self._activity_meter = activity_meter
         clock_rate = min(clock_rate, _MAX_CLOCK_RATE)
         self._limit = self._piece_limit = int(clock_rate * max_piece_s)
-        """The first one is for telling frames apart, and stays if the second one is changed."""
+        """`max_piece_s` in ticks. `_limit` tells frames apart, and `limit_pieces` leaves it."""
         self._jump = clock_rate * _JUMP_S
         self._back = _MASK - self._jump
         self._gop_frames = self._gop_ts = 0
@@ -211,23 +195,7 @@ class PieceScanner(ScannerState):
         self.skipped = 0
         """Number of skipped garbage bytes."""
         self.steps_left = UNLIMITED_STEPS
-        """Work for unusual data, after which `feed` raises `EndlessGarbage`; the caller sets it."""
-        self._scan = self._choose_scan(reference)
-
-    def _choose_scan(self, reference: int) -> Callable[..., tuple[int, int]]:
-        """The function `_piece`, or its compiled version if that can handle the session."""
-        scan_piece, meter = choose_loop().scan_piece, self._activity_meter
-        if (
-            scan_piece is None
-            or not isinstance(meter, ComplexitySampler | None)
-            # A camera may state any numbers, but those of C are limited.
-            or not all(0 <= ticks <= _MASK for ticks in (self._limit, self._jump))
-            or not all(0 <= channel <= 0xFF for channel in self._channels)
-            or reference not in self._channels
-        ):
-            return PieceScanner._piece
-        skippable = meter.skippable if meter is not None else NO_SKIPPABLE_PACKETS
-        return _bind_loop(scan_piece, self._channels, skippable)
+        """Remaining budget for garbage and odd packets; `feed` raises `EndlessGarbage` below 0."""
 
     def limit_pieces(self, max_piece_s: float) -> None:
         """Change the maximum media time of the next pieces."""
@@ -239,9 +207,9 @@ class PieceScanner(ScannerState):
         size = len(data)
         pos = 0
         pieces: list[ScannedPiece] = []
-        scan = self._scan
         while True:
-            pos, stop = scan(self, data, pos, size, pieces)
+            scan = self._scan_piece(data, pos, size, pieces)
+            pos, stop = scan.pos, scan.stop
             if stop == _NEED_MORE:
                 break
             self._spend(1)
@@ -252,7 +220,8 @@ class PieceScanner(ScannerState):
                     break
         self._tail = data[pos:] if pos < size else b""
         # A single RTCP BYE is too short for the loop, and nothing follows it.
-        if _FRAME_SIZE < len(self._tail) < _HEAD_SIZE and self._tail.startswith(self._bye_prefix):
+        is_short = _FRAME_SIZE < size - pos < _HEAD_SIZE
+        if is_short and data[pos] == _DOLLAR and data[pos + 1] == self._reports:
             self.bye_received = self.bye_received or has_rtcp_bye(self._tail[_FRAME_SIZE:])
         return pieces
 
@@ -276,8 +245,8 @@ class PieceScanner(ScannerState):
         """Return the last packets as a piece, if they were too short for the loop (RTCP BYE)."""
         data, self._tail = self._tail, b""
         pos = packets = 0
-        while pos + 4 <= len(data) and data[pos] << 8 | data[pos + 1] in self._frame_starts:
-            end = pos + 4 + (data[pos + 2] << 8 | data[pos + 3])
+        while pos + _FRAME_SIZE <= len(data) and self._is_frame_start(data, pos):
+            end = _frame_end(data, pos)
             if end > len(data):
                 break
             pos, packets = end, packets + 1
@@ -286,61 +255,53 @@ class PieceScanner(ScannerState):
         flags = _FLAG_VALUES[self._flags]
         return [ScannedPiece(data[:pos], False, 0, 0, -1, 0, flags, packets, 0, *NO_COMPLEXITY)]
 
-    def _piece(
-        self, data: bytes, pos: int, size: int, pieces: list[ScannedPiece]
-    ) -> tuple[int, int]:
-        """Scan one piece from `pos` and add it to `pieces`; return its end and why it ended."""
-        scan = _Scan(
-            self._expected,
-            self._last_ts,
-            self._last_type,
-            self._slice_search,
-            self._au_bytes,
-            self._flags,
-            data,
-            pos,
-            pos,
-            pos,
-        )
-        stop = self._scan_packets(scan, size)
+    def _is_frame_start(self, data: bytes, pos: int) -> bool:
+        """Whether an interleaved frame on one of the session's channels begins at `pos`."""
+        return data[pos] == _DOLLAR and self._is_channel[data[pos + 1]] != 0
+
+    def _scan_piece(self, data: bytes, pos: int, size: int, pieces: list[ScannedPiece]) -> _Scan:
+        """Scan one piece of `data[pos:size]` and add it to `pieces`; the result tells its end."""
+        scan = _Scan(data, pos)
+        scan.expected, scan.last_ts, scan.last_type = self._expected, self._last_ts, self._last_type
+        scan.slice_search, scan.au_bytes = self._slice_search, self._au_bytes
+        scan.flags = self._flags
+        scan.stop = self._scan_packets(scan, size)
         if scan.loss_at == scan.pos:  # the loss is at the start of the next piece
             scan.flags = scan.flags_before_loss
-        if stop == _NEED_MORE and self._awaits_key_frame(scan):
+        if scan.stop == _NEED_MORE and self._awaits_key_frame(scan):
             if self._activity_meter is not None and self._activity_meter.sampled:
                 self._activity_meter.take()
-            if scan.au_start == pos:
-                return pos, stop
-            return self._piece(data, pos, scan.au_start, pieces)  # without the parameter sets
+            return self._scan_piece(data, pos, scan.au_start, pieces)  # without the parameter sets
         if scan.pos > pos:
             pieces.append(self._end_piece(scan))
             scan.flags = 0
         self._expected, self._last_ts, self._last_type = scan.expected, scan.last_ts, scan.last_type
         self._slice_search, self._au_bytes = scan.slice_search, scan.au_size()
         self._flags = scan.flags
-        return scan.pos, stop
+        return scan
 
     def _scan_packets(self, scan: _Scan, size: int) -> int:
-        """Add packets to the piece; returns why it ends."""
-        data, pos, reference = scan.data, scan.pos, self._reference
+        """Add whole packets to the piece; returns why it ends."""
+        data, pos = scan.data, scan.pos
         while pos + _HEAD_SIZE <= size:
-            start_of_frame, length, b0, b1, seq, ts = _HEAD(data, pos)
-            if start_of_frame not in self._frame_starts or b0 & 0xC0 != 0x80:
+            if not self._is_frame_start(data, pos) or data[pos + 4] & 0xC0 != 0x80:
                 return _OTHER
-            end = pos + _FRAME_SIZE + length
+            end = _frame_end(data, pos)
             if end > size:
                 break
-            if start_of_frame != reference:
-                if start_of_frame == self._reports:
-                    self._read_report(data, pos + _FRAME_SIZE, end)
-            elif (
-                ts == scan.au_ts
-                and seq == scan.expected
-                and scan.last_type != self._marked_type
-                and not scan.slice_search
-            ):  # most packets just continue their frame
-                scan.last_type, scan.expected = b1, seq + 1
-            elif not self._follow_track(scan, end, b1, seq, ts):
-                return _FULL
+            if data[pos + 1] == self._reference:
+                b1, seq, ts = data[pos + 5], data[pos + 6] << 8 | data[pos + 7], _rtp_ts(data, pos)
+                if (
+                    ts == scan.au_ts
+                    and seq == scan.expected
+                    and scan.last_type != self._marked_type
+                    and not scan.slice_search
+                ):  # most packets just continue their frame
+                    scan.last_type, scan.expected = b1, seq + 1
+                elif not self._follow_track(scan, end, b1, seq, ts):
+                    return _FULL
+            elif data[pos + 1] == self._reports:
+                self._read_report(data, pos + _FRAME_SIZE, end)
             scan.packets += 1
             scan.pos = pos = end
         return _NEED_MORE
@@ -408,11 +369,12 @@ class PieceScanner(ScannerState):
         b0 = data[pos + _FRAME_SIZE]
         at = pos + (_HEAD_SIZE if b0 == 0x80 else _header_end(data, pos, b0))
         skippable = meter.skippable
-        if at + skippable.header < end:
+        header = skippable.header
+        if at + header < end:
             kind = data[at]
             if meter.skip and (
                 kind in skippable.slices
-                or (kind in skippable.fragments and data[at + skippable.header] in skippable.parts)
+                or (kind in skippable.fragments and data[at + header] in skippable.parts)
             ):
                 meter.skip -= 1  # a frame that is not sampled
                 scan.slice_search = _SLICE_SEEN
@@ -452,6 +414,7 @@ class PieceScanner(ScannerState):
                     scan.key_offset, key, scan.flags = -1, 0, scan.flags & ~_KEY
             self._extended = newest
         activity = meter.take() if meter is not None and meter.sampled else NO_COMPLEXITY
+        complexity, sampled, onset = activity
         return tuple.__new__(
             ScannedPiece,
             (
@@ -464,17 +427,18 @@ class PieceScanner(ScannerState):
                 _FLAG_VALUES[scan.flags],
                 scan.packets,
                 scan.frames,
-                *activity,
+                complexity,
+                sampled,
+                onset,
             ),
         )
 
-    def _read_report(self, data: bytes, pos: int, end: int) -> bool:
-        """Keep an RTCP packet of the reference track; returns whether the track has ended."""
+    def _read_report(self, data: bytes, pos: int, end: int) -> None:
+        """Keep an RTCP packet of the reference track, and note if it ends the track (BYE)."""
         self._spend(1)
         self.rtcp = data[pos:end]
         if _BYE in self.rtcp and has_rtcp_bye(self.rtcp):  # most reports need no parsing
             self.bye_received = True
-        return self.bye_received
 
     def _end_gop(self, key: int, newest: int, before: int) -> bool:
         """Note a piece with a key frame; returns whether to mark the key frame."""
@@ -482,7 +446,10 @@ class PieceScanner(ScannerState):
         return not self._key_spacing or self._is_key_due(key, newest)
 
     def _limit_reversal(self, newest: int, *, is_first: bool) -> None:
-        """Take the longest step back that is no jump from the last GOP's frame rate (quirk 21)."""
+        """Set how far B-frames may step back in time, from the last GOP's frame rate (quirk 21).
+
+        A larger step back counts as a jump of the camera's clock.
+        """
         if not is_first and newest > self._gop_ts and self._gop_frames:
             reordered = _MAX_REORDERED * (newest - self._gop_ts) // self._gop_frames
             self._back = _MASK - min(self._jump, max(self._limit, reordered))
@@ -498,10 +465,10 @@ class PieceScanner(ScannerState):
     def _newest(self, data: bytes, pos: int, end: int, newest: int) -> int:
         """The timestamp of the track's last packet before `end`."""
         while pos < end:
-            start_of_frame, length, _, b1, _, ts = _HEAD(data, pos)
-            if start_of_frame == self._reference and b1 in (self._plain_type, self._marked_type):
-                newest = ts
-            pos += 4 + length
+            is_own_type = data[pos + 5] in (self._plain_type, self._marked_type)
+            if data[pos + 1] == self._reference and is_own_type:
+                newest = _rtp_ts(data, pos)
+            pos = _frame_end(data, pos)
         return newest
 
     def _is_new(self, data: bytes, pos: int, slice_search: int, size: int, step: int) -> bool:
@@ -529,7 +496,7 @@ class PieceScanner(ScannerState):
         self._spend(1)
         if end - pos < _HEAD_SIZE:
             return False
-        seq, ts, ssrc = _REST(data, pos + 6)
+        seq, ts, ssrc = _SEQ_TS_SSRC(data, pos + 6)
         payload_at = pos + _header_end(data, pos, data[pos + 4])
         own = self._packet_filter
         found = own.belongs(
@@ -550,23 +517,21 @@ class PieceScanner(ScannerState):
         return found.pos
 
 
-@lru_cache(maxsize=64)
-def _bind_loop(
-    scan_piece: Callable[..., tuple[int, int]],
-    channels: frozenset[int],
-    skippable: SkippablePackets,
-) -> Callable[..., tuple[int, int]]:
-    """The compiled loop with its first arguments; similar sessions share it."""
-    kinds = _byte_kinds(channels, skippable)
-    return partial(scan_piece, ScannedPiece, _FLAG_VALUES, kinds, skippable.header)
+@lru_cache(maxsize=64)  # most sessions have the same channels, and share the table
+def _channel_table(channels: frozenset[int]) -> bytes:
+    """For each value of a byte, 1 if it is one of the channels, and otherwise 0."""
+    return bytes(byte in channels for byte in range(256))
 
 
-def _byte_kinds(channels: frozenset[int], skippable: SkippablePackets) -> bytes:
-    """For each value of a byte, the sets that contain it, as the bits `IS_...` of the C source."""
-    sets = (channels, skippable.slices, skippable.fragments, skippable.parts, skippable.silent)
-    return bytes(
-        sum(1 << bit for bit, values in enumerate(sets) if byte in values) for byte in range(256)
-    )
+def _frame_end(data: bytes, pos: int) -> int:
+    """Position after the interleaved frame whose `$` is at `pos`."""
+    return pos + _FRAME_SIZE + (data[pos + 2] << 8 | data[pos + 3])
+
+
+def _rtp_ts(data: bytes, pos: int) -> int:
+    """The RTP timestamp in the interleaved frame whose `$` is at `pos`."""
+    high = data[pos + 8] << 8 | data[pos + 9]
+    return high << 16 | data[pos + 10] << 8 | data[pos + 11]
 
 
 def _header_end(data: bytes, pos: int, b0: int) -> int:

@@ -1,40 +1,24 @@
-"""Gives the scanned pieces of a session their wall time, and passes them to the sink.
-
-`_piece_stamps.c` does the same for the usual piece, where it is built. This code is its reference.
-"""
+"""Gives the scanned pieces of a session their wall time, and passes them to the sink."""
 
 from collections.abc import Callable
 
-from kilocam.cameras.ingest.compiled_loop import compiled_stamps
 from kilocam.cameras.ingest.media_clock import ArrivalClock, MediaClock
 from kilocam.cameras.ingest.packet_scanner import ScannedPiece
 from kilocam.cameras.ingest.piece_sink import PieceSink
 from kilocam.core import MAX_PAUSE_US, CameraSession, Gap, GapCause, Piece, PieceFlag
-from kilocam.core.compiled import shared_with
 
 MIN_GAP_US = 1_000_000
 _PAUSE_FACTOR = 2.5
-"""A pause of up to this many usual distances of frames belongs to the camera's frame rate."""
+"""A pause of up to this many usual frame intervals is a slow frame rate, not a gap."""
 _MAX_DELAY_US = 2_000_000
 """A frame that arrives within this time of its timestamp shows that media time has continued."""
-_MAX_CLOCK_RATE = 1 << 62
-"""A camera may state any number, but those of C are limited."""
+_MAX_CLOCK_RATE = 1 << 40
+"""A camera may state any clock rate. Up to this one, `_media_us` computes within 64 bits."""
 _KEY, _DISCONTINUITY = PieceFlag.KEY, PieceFlag.DISCONTINUITY
 """Enum members are slow to access."""
 
 
-@shared_with(compiled_stamps())
-class StamperState:
-    """The numbers of a `PieceStamper`."""
-
-    __slots__ = (
-        "_clock_set_us", "_frame_ts", "_is_decodable", "_key_us", "_media_ts", "_rate", "_wall_us",
-        "_was_clock_set", "end_us", "frames", "gop_us", "has_media_arrived", "last_packet_us",
-        "packets", "playable_frames",
-    )  # fmt: skip
-
-
-class PieceStamper(StamperState):
+class PieceStamper:
     """Makes the pieces of one session, and the gaps between them.
 
     Args:
@@ -46,20 +30,12 @@ class PieceStamper(StamperState):
     """
 
     __slots__ = (
-        "_arrival_clock",
-        "_camera",
-        "_last_freeze",
-        "_media_clock",
-        "_number",
-        "_pause",
-        "_sink",
-        "_stamp_usual",
-        "_started_us",
-        "_tenant",
-        "first_key_us",
-        "first_us",
-        "stalls",
-    )
+        "_arrival_clock", "_camera", "_clock_set_us", "_frame_ts", "_is_decodable", "_key_us",
+        "_last_freeze", "_media_clock", "_media_ts", "_number", "_pause", "_rate", "_sink",
+        "_started_us", "_tenant", "_wall_us", "_was_clock_set", "end_us", "first_key_us",
+        "first_us", "frames", "gop_us", "has_media_arrived", "last_packet_us", "packets",
+        "playable_frames", "stalls",
+    )  # fmt: skip
 
     def __init__(
         self,
@@ -77,8 +53,6 @@ class PieceStamper(StamperState):
         self._arrival_clock = arrival_clock
         self._last_freeze = last_freeze
         self._media_clock = MediaClock()
-        compiled = compiled_stamps()
-        self._stamp_usual = compiled.stamp_usual if compiled else None
         self._clock_set_us = arrival_clock.set_us
         self._was_clock_set = False
         """The clock was set, so the next piece with media gets the flag DISCONTINUITY."""
@@ -105,7 +79,7 @@ class PieceStamper(StamperState):
 
     @property
     def max_pause_us(self) -> int:
-        """The longest time after the newest frame that fits the frame rate; 0 without a frame."""
+        """The longest wait for the next frame that is no gap at this frame rate; 0 before any."""
         since_us, frames_before, usual_us = self._pause
         if (frames := self.frames - frames_before) > 1:
             usual_us = max(1, (self.end_us - since_us) // (frames - 1))
@@ -121,12 +95,8 @@ class PieceStamper(StamperState):
 
     def pass_on(self, pieces: list[ScannedPiece], now_us: int) -> None:
         """Pass on pieces that have just arrived."""
-        arrival_us, stamp_usual = self.note_arrival(now_us), self._stamp_usual
+        arrival_us = self.note_arrival(now_us)
         for scanned in pieces:
-            if stamp_usual and (piece := stamp_usual(Piece, self, scanned, arrival_us)):
-                self.first_key_us = self.first_key_us or piece.key_us
-                self._sink.append(piece)
-                continue
             if scanned.flags > _KEY and self._is_slow_frame(scanned, arrival_us):
                 scanned = scanned._replace(flags=scanned.flags & _KEY)  # noqa: PLW2901
             stepped = self.observe(scanned, arrival_us)
@@ -140,7 +110,7 @@ class PieceStamper(StamperState):
         """Whether a jump of media time is only the distance of a very slow camera's frames."""
         if not (scanned.media and self.end_us and scanned.flags & ~_KEY == _DISCONTINUITY):
             return False
-        wall_us = self._media_clock.wall_us(scanned.first_ts * 1_000_000 // self._rate)
+        wall_us = self._media_clock.wall_us(self._media_us(scanned.first_ts))
         is_on_time = abs(arrival_us - wall_us) <= _MAX_DELAY_US
         return is_on_time and MIN_GAP_US <= wall_us - self.end_us <= self.max_pause_us
 
@@ -153,16 +123,20 @@ class PieceStamper(StamperState):
             self._emit(scanned, scanned.flags, now_us)
 
     def observe(self, scanned: ScannedPiece, arrival_us: int) -> bool:
-        """Show a piece to the clock; True if the wall time jumps there."""
+        """Update the media clock with a piece's arrival time; True if its wall time jumps."""
         if not scanned.media:
             return False
-        media_us = scanned.last_ts * 1_000_000 // self._rate
+        media_us = self._media_us(scanned.last_ts)
         # Most pieces have no flag or only KEY, the smallest one. An operation on flags would cost
         # more than all the rest here.
         if scanned.flags > _KEY and scanned.flags & _DISCONTINUITY:
             self._media_clock.restart(media_us, arrival_us)
             return True
         return self._media_clock.observe(media_us, arrival_us)
+
+    def _media_us(self, ticks: int) -> int:
+        """Convert media time to microseconds; in two parts, as compiled integers have 64 bits."""
+        return ticks // self._rate * 1_000_000 + ticks % self._rate * 1_000_000 // self._rate
 
     def _emit(self, scanned: ScannedPiece, flags: PieceFlag, now_us: int) -> None:
         # Unpacked at once, and created without `Piece.__new__`: this runs for each piece.
@@ -182,8 +156,7 @@ class PieceStamper(StamperState):
         ) = scanned
         duration_us = key_us = 0
         if media:
-            rate, wall_of = self._rate, self._media_clock.wall_us
-            wall_us = wall_of(first_ts * 1_000_000 // rate)
+            wall_us = self._media_clock.wall_us(self._media_us(first_ts))
             if wall_us - self.end_us >= MIN_GAP_US:
                 self._fill_pause(wall_us, flags, now_us)
             self._wall_us, self._media_ts = wall_us, first_ts
@@ -191,9 +164,9 @@ class PieceStamper(StamperState):
             span_ts = last_ts - first_ts if last_ts > first_ts else 0
             if span_ts and frames > 1:
                 self._frame_ts = span_ts // (frames - 1)
-            duration_us = (span_ts + self._frame_ts) * 1_000_000 // rate
+            duration_us = self._media_us(span_ts + self._frame_ts)
             if key_offset >= 0:
-                key_us = wall_of(key_ts * 1_000_000 // rate)
+                key_us = self._media_clock.wall_us(self._media_us(key_ts))
                 self.gop_us, self._key_us = key_us - (self._key_us or key_us), key_us
                 self.first_key_us = self.first_key_us or key_us
             self.end_us = wall_us + duration_us

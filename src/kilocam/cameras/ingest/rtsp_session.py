@@ -13,7 +13,6 @@ import termios
 from collections.abc import Callable
 
 from kilocam.cameras.ingest.activity.frame_complexity import ActivityMeter
-from kilocam.cameras.ingest.compiled_loop import compiled_stamps
 from kilocam.cameras.ingest.connect import CameraConnection
 from kilocam.cameras.ingest.errors import ConnectFailed
 from kilocam.cameras.ingest.media_clock import ArrivalClock
@@ -30,7 +29,6 @@ from kilocam.cameras.ingest.poll_wheel import ROUND_US
 from kilocam.cameras.ingest.sender_clock import clock_offset_s
 from kilocam.cameras.ingest.video_check import REPORT_US, VideoCheck
 from kilocam.core import CameraSession, GapCause, PieceFlag, Track
-from kilocam.core.compiled import shared_with
 from kilocam.media.rtsp import RECEIVER_SSRC, packet_filter_for
 
 log = logging.getLogger(__name__)
@@ -40,8 +38,10 @@ MAX_POLL_INTERVAL_US = ROUND_US
 MANY_SESSIONS = 1200
 """With more sessions, a recorder uses `LONG_POLL_INTERVALS_US` instead of the longest interval."""
 LONG_POLL_INTERVALS_US = (700_000, 700_000, 600_000)
-"""They add up to a window of 2 s. The activity of a window comes from whole pieces, so it would
-vary with their number. A kill may lose 1 s, of which the rest is left for delays and the write."""
+"""Three intervals that add up to one window of 2 s, so each window has the same number of pieces.
+
+The activity of a window would otherwise vary with that number. Each interval is well below the
+1 s of footage that a killed recorder may lose."""
 _LONG_PIECE_S = 0.75
 _LONG_GOP_US = 1_900_000
 """Cameras with shorter GOPs have shorter windows, and keep the usual intervals."""
@@ -57,10 +57,11 @@ BYE_TIMEOUT_US = 300_000
 ANSWERS_BYTES = 16_384
 """Limit for waiting answers to the camera's own requests; further requests get none."""
 MAX_MESSAGES = 1000
-"""RTSP messages in one read. No camera sends more, and each costs as much as 30 packets."""
+"""Limit for RTSP messages in one read. No camera sends more; each costs as much as 30 packets."""
 GARBAGE_STEPS = 25_000
-"""Work for unusual data between two rounds of periodic tasks; a step takes some microseconds.
-It is enough for garbage before each packet of 16 Mbit/s."""
+"""The scanner's budget for garbage and odd packets between two rounds of periodic tasks.
+
+A step takes some microseconds. The budget suffices for garbage before each packet of 16 Mbit/s."""
 _READS_PER_POLL = 8
 _UNCOPIED_BYTES = 48 << 10
 """From this size on, copying a read costs more than asking the kernel for its size."""
@@ -69,21 +70,7 @@ _LAST_READ_BYTES = 1 << 20
 _INTERNAL_ERROR = "camera %s/%s: internal error while processing its data"
 
 
-@shared_with(compiled_stamps())
-class SessionState:
-    """The large numbers that each poll of an `RtspSession` uses."""
-
-    __slots__ = (
-        "_live_until_us",
-        "_next_offset_us",
-        "_next_tasks_us",
-        "_receive_buffer_bytes",
-        "bytes",
-        "read_bytes",
-    )
-
-
-class RtspSession(SessionState):
+class RtspSession:
     """Reads the packets of one session.
 
     Args:
@@ -98,32 +85,12 @@ class RtspSession(SessionState):
     """
 
     __slots__ = (
-        "_arrival_clock",
-        "_bye_us",
-        "_handshake",
-        "_has_long_polls",
-        "_last_data_us",
-        "_long_poll",
-        "_next_round_us",
-        "_on_end",
-        "_playable",
-        "_poll_interval_us",
-        "_report",
-        "_report_end",
-        "_responses",
-        "_scanner",
-        "_session_count",
-        "_socket",
-        "_stamper",
-        "_start_buffer",
-        "_start_buffer_bytes",
-        "_start_buffer_until_us",
-        "_udp",
-        "_unsent",
-        "_video",
-        "clock_offset_s",
-        "session",
-        "transport",
+        "_arrival_clock", "_bye_us", "_handshake", "_has_long_polls", "_last_data_us",
+        "_live_until_us", "_long_poll", "_next_offset_us", "_next_round_us", "_next_tasks_us",
+        "_on_end", "_playable", "_poll_interval_us", "_receive_buffer_bytes", "_report",
+        "_report_end", "_responses", "_scanner", "_session_count", "_socket", "_stamper",
+        "_start_buffer", "_start_buffer_bytes", "_start_buffer_until_us", "_udp", "_unsent",
+        "_video", "bytes", "clock_offset_s", "read_bytes", "session", "transport",
     )  # fmt: skip
 
     def __init__(
@@ -338,7 +305,7 @@ class RtspSession(SessionState):
             scanner.bye_received = False
             self._bye_us = now_us
             self._live_until_us = max(self._live_until_us, now_us + 2 * BYE_TIMEOUT_US)
-        elif self._bye_us and any(scanned.media for scanned in pieces):
+        elif self._bye_us and _has_media(pieces):
             self._bye_us = 0  # the BYE belonged to another session
         if not pieces:
             return
@@ -477,6 +444,10 @@ class RtspSession(SessionState):
 def reference_track(tracks: tuple[Track, ...]) -> Track:
     """The track with the session's media time: video, otherwise the first one."""
     return next((track for track in tracks if track.media == "video"), tracks[0])
+
+
+def _has_media(pieces: list[ScannedPiece]) -> bool:
+    return any(scanned.media for scanned in pieces)
 
 
 def _scanner(

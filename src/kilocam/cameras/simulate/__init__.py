@@ -8,6 +8,10 @@ Start reading at: `packet_loop.py` (data shared by all cameras), then `connectio
 record of one connection). `docs/design/rtsp.md` has an overview.
 """
 
+from kilocam.core.compiled import prefer_compiled
+
+prefer_compiled(__name__, __path__)
+
 from kilocam.cameras.simulate.connection_history import ConnectionHistory
 from kilocam.cameras.simulate.faults import FaultInterval, Faults
 from kilocam.cameras.simulate.fleet import CameraGroup, FootageInput, SimulatedFleet

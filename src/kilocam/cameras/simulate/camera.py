@@ -21,9 +21,6 @@ class CameraClient(Protocol):
     def end(self, reason: str, *, reset: bool) -> None:
         """Wait until the sent data has arrived, then close."""
 
-    def interrupt(self) -> None:
-        """The camera's behaviour has changed."""
-
 
 class SimulatorCamera:
     """One camera of a running simulator."""
@@ -87,7 +84,6 @@ class SimulatorCamera:
     def stall(self, seconds: float | None = None) -> None:
         """Send nothing for some time, but keep connections open."""
         self.behaviour.stalled = True
-        self._interrupt_clients()
         self._after("resume", self.faults.stall_s if seconds is None else seconds, self.resume)
 
     def resume(self) -> None:
@@ -99,21 +95,15 @@ class SimulatorCamera:
         if seconds is None:
             seconds, self._next_jump = self.faults.jump_s * self._next_jump, -self._next_jump
         self.behaviour.jump_us += round(seconds * 1e6)
-        self._interrupt_clients()
 
     def lose(self, share: float) -> None:
         """Drop this share of packets from now on."""
         self.behaviour.lose = share
-        self._interrupt_clients()
 
     def close(self) -> None:
         """Stop all timed faults."""
         for timer in self._timers.values():
             timer.cancel()
-
-    def _interrupt_clients(self) -> None:
-        for client in self.clients:
-            client.interrupt()
 
     def _plan(self, every: FaultInterval | None, name: str, inject: Callable[[], None]) -> None:
         if every is None:

@@ -51,25 +51,11 @@ class ClientSocket:
         except OSError:  # the reader notices the end and closes the socket
             self.broken = True
             return False
-        self.queued += sent
+        self.queued += size
         if sent < size:
-            self.begin_backlog(data[sent:])
+            self._backlog = bytearray(data[sent:])
+            self._loop.add_writer(self._socket.fileno(), self._flush)
         return True
-
-    def begin_backlog(self, unsent: bytes | bytearray) -> None:
-        """Keep the end of a block that the kernel has not accepted; the backlog must be empty."""
-        self.queued += len(unsent)
-        self._backlog = bytearray(unsent)
-        self._loop.add_writer(self._socket.fileno(), self._flush)
-
-    def fileno(self) -> int:
-        """The number of the socket."""
-        return self._socket.fileno()
-
-    @property
-    def is_idle(self) -> bool:
-        """Whether the next block would go directly to the kernel."""
-        return not self._backlog and not self.broken
 
     def has_room(self, size: int) -> bool:
         """Whether `send_block` would take a block of this size."""

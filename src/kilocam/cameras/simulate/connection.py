@@ -12,12 +12,10 @@ import socket
 import ssl
 import time
 from collections.abc import Callable
-from functools import partial
 from typing import Protocol
 
 from kilocam.cameras.simulate.camera import SimulatorCamera
 from kilocam.cameras.simulate.client_socket import ClientSocket
-from kilocam.cameras.simulate.compiled_player import MAX_TRACKS, CompiledPlayer, PlainSender
 from kilocam.cameras.simulate.connection_history import ConnectionHistory, SentTrack
 from kilocam.cameras.simulate.faults import OfflineMode
 from kilocam.cameras.simulate.layered_socket import LayeredSocket
@@ -58,7 +56,6 @@ class ConnectionServer(Protocol):
     loop: asyncio.AbstractEventLoop
     wheel: TimerWheel
     ledger: Ledger
-    sender: PlainSender | None
     sample_s: float
     gather_s: float
     clock: MonotonicClock
@@ -194,10 +191,7 @@ class ClientConnection:
             self.finish("reads no answers")
 
     def _send_answer(self, rtsp: RtspServer) -> None:
-        data = rtsp.data_to_send()
-        if data:
-            self.interrupt()
-        self.wire.send_answer(data)
+        self.wire.send_answer(rtsp.data_to_send())
 
     def _give_up(self) -> None:
         if not self._is_silent and not (self._layers and self._layers.is_post):
@@ -230,25 +224,18 @@ class ClientConnection:
         self._server.wheel.add(self._player, self._player.due)
 
     def _make_player(self, camera: SimulatorCamera, record: ConnectionHistory) -> Player:
-        content, sender, quirks = camera.content, self._server.sender, camera.faults.quirks
-        make: Callable[..., Player] = partial(Player, record, content, self.wire)
-        is_usual = not quirks and len(content.tracks) <= MAX_TRACKS
-        if sender is not None and is_usual and isinstance(self.wire, ClientSocket):
-            make = partial(CompiledPlayer, record, content, self.wire, sender)
-        return make(
+        return Player(
+            record,
+            camera.content,
+            self.wire,
             behaviour=camera.behaviour,
             epoch=camera.epoch,
             clock=self._server.clock,
-            quirks=quirks,
+            quirks=camera.faults.quirks,
             rng=camera.random,
             sample_s=self._server.sample_s,
             gather_s=self._server.gather_s,
         )
-
-    def interrupt(self) -> None:
-        """See `Player.interrupt`."""
-        if self._player is not None:
-            self._player.interrupt()
 
     def _route(
         self,

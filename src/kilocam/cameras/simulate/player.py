@@ -59,14 +59,15 @@ class CameraBehaviour:
     jump_us: int = 0
 
 
-@dataclass(slots=True)
 class _TrackState:
     """The next numbers for a track's packets."""
 
-    channel: int = 0
-    seq: int = 0
-    origin: int = 0
-    """Timestamp at the start of the loop, and SSRC, as one 64-bit number."""
+    __slots__ = ("channel", "origin", "seq")
+
+    def __init__(self) -> None:
+        self.channel = self.seq = 0
+        self.origin = 0
+        """Timestamp at the start of the loop, and SSRC, as one 64-bit number."""
 
 
 class Player:
@@ -164,12 +165,6 @@ class Player:
         """Stop sending."""
         self._stopped = True
 
-    def interrupt(self) -> None:
-        """Call this before a response is sent, and when the camera's behaviour changes.
-
-        This player checks both before each block, but `CompiledPlayer` does not.
-        """
-
     def turn(self, now: float) -> float | None:
         """Send all due blocks; return the time of the next one, or `None` if there is none."""
         if self._stopped:
@@ -188,7 +183,7 @@ class Player:
             if wire.broken:  # the socket's reader ends this player
                 return now + _IDLE_S
             if now - due > LATE_S + self._gather_s and self._aligned:
-                self.record_late(self._index, now)
+                self._record_late(self._index, now)
             self._index = index = self._index + 1
             if index == len(self._blocks):
                 self._turn_to(self._number)
@@ -200,7 +195,7 @@ class Player:
         """Record how much data has arrived; `exact` also counts packets inside a block."""
         self._acks.sample(self._number, exact=exact)
 
-    def record_late(self, index: int, now: float) -> None:
+    def _record_late(self, index: int, now: float) -> None:
         """Record that a block of this loop was sent late."""
         if now - self._late_at > LATE_S:
             self._late_at = now
@@ -313,10 +308,9 @@ class Player:
         """Extra bytes before a packet, for a random share of packets."""
         if not self._quirks or self._rng.random() >= _QUIRK_SHARE:
             return b""
-        match self._rng.choice(sorted(self._quirks)):
-            case ServerQuirk.UNASSIGNED_CHANNEL:
-                return frame(self._odd_channel, bytes((0x80, 96, *self._rng.randbytes(30))))
-            case ServerQuirk.CRLF_BEFORE_FRAMES:
-                return b"\r\n"
-            case _:
-                return bytes(self._rng.choices(_NOISE, k=self._rng.randrange(1, 40)))
+        quirk = self._rng.choice(sorted(self._quirks))
+        if quirk == ServerQuirk.UNASSIGNED_CHANNEL:
+            return frame(self._odd_channel, bytes((0x80, 96, *self._rng.randbytes(30))))
+        if quirk == ServerQuirk.CRLF_BEFORE_FRAMES:
+            return b"\r\n"
+        return bytes(self._rng.choices(_NOISE, k=self._rng.randrange(1, 40)))

@@ -13,7 +13,6 @@ from pathlib import Path
 from typing import Self
 
 from kilocam.cameras.simulate.camera import SimulatorCamera
-from kilocam.cameras.simulate.compiled_player import PlainSender
 from kilocam.cameras.simulate.connection import ClientConnection
 from kilocam.cameras.simulate.errors import ListenError, SimulateError
 from kilocam.cameras.simulate.fleet import SimulatedFleet
@@ -70,7 +69,6 @@ class Simulator:
         self.clock = MonotonicClock()
         self.loop: asyncio.AbstractEventLoop
         self.wheel: TimerWheel
-        self.sender: PlainSender | None = None
         self._fleet = fleet
         self._host = host
         self.port = port
@@ -111,7 +109,6 @@ class Simulator:
             )
         self.loop = asyncio.get_running_loop()
         self.wheel = TimerWheel(self.loop)
-        self.sender = PlainSender.create(self.wheel)
         plans = await asyncio.to_thread(self._fleet.load, self._cache)
         self.tls = self.transports.tls_context()
         raise_file_limit()

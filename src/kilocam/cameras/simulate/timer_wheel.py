@@ -8,6 +8,9 @@ import time
 from typing import Protocol
 
 SLOT_S = 0.005
+_MANY_MEMBERS, _CROWDED_TICK_S = 500, 0.02
+"""With more members the wheel ticks less often, as each tick takes the CPU's cache from the
+programs beside it. A tick runs all slots that are due."""
 _SLOTS = 2048
 """A power of two. Players due after the last slot run early and return their time again."""
 
@@ -31,8 +34,6 @@ class TimerWheel:
         self._timer: asyncio.TimerHandle | None = None
         self.worst_late_s = 0.0
         """Longest delay of a slot."""
-        self.tick_s = SLOT_S
-        """Time between two ticks; a tick runs all slots that are due."""
 
     def add(self, member: TimerMember, due: float) -> None:
         """Call `member` at `due`."""
@@ -67,4 +68,5 @@ class TimerWheel:
                     self._members -= 1
                 else:
                     self._place(member, again)
-        self._timer = self._loop.call_later(self.tick_s, self._tick) if self._members else None
+        tick_s = _CROWDED_TICK_S if self._members > _MANY_MEMBERS else SLOT_S
+        self._timer = self._loop.call_later(tick_s, self._tick) if self._members else None

@@ -18,12 +18,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
-from kilocam.cameras.ingest import scanner_name
 from kilocam.cameras.simulate import Ledger
 from kilocam.cli.bench.cpu_usage import UsageMeter, busy_percent
 from kilocam.cli.bench.lost_packets import count_lost
 from kilocam.cli.bench.recorder_process import process, recorder
 from kilocam.core import ConfigError, KilocamError
+from kilocam.core.compiled import describe_compiled
 
 FFMPEGS = 20
 _START_S = 180.0
@@ -106,7 +106,7 @@ def measure_record(cameras: int, seconds: float, rounds: int) -> RecordFigures:
     middle = _Round(*map(statistics.median, zip(*found, strict=True)))
     return RecordFigures(
         cameras=cameras,
-        scanner=scanner_name(),
+        scanner=describe_compiled(),
         seconds=round(middle.wall_s, 2),
         machine_busy_percent_before=round(busy, 1),
         cpu_percent_of_core=round(middle.cpu_percent_of_core, 2),

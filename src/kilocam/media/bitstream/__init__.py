@@ -50,7 +50,6 @@ from kilocam.media.bitstream.latm import (
 )
 from kilocam.media.bitstream.mpeg4_video import mpeg4_config, parse_mpeg4_layer
 from kilocam.media.bitstream.opus import opus_samples
-from kilocam.media.bitstream.slice_qp import H264QpReader, H265QpReader
 
 __all__ = [
     "AudioSpecificConfig",
@@ -58,11 +57,9 @@ __all__ = [
     "BitstreamError",
     "H264NalKind",
     "H264Pps",
-    "H264QpReader",
     "H264SliceKind",
     "H264Sps",
     "H265NalKind",
-    "H265QpReader",
     "StreamMuxConfig",
     "build_avc_config",
     "build_h265_config",

@@ -5,6 +5,10 @@ package has no camera protocols, message queue, database, HTTP, decoding or asyn
 at `log_writer.py` for writing, `read/archive.py` for reading, `format.py` for bytes.
 """
 
+from kilocam.core.compiled import prefer_compiled
+
+prefer_compiled(__name__, __path__)
+
 from kilocam.recording.log.disk_identity import DiskIdentities
 from kilocam.recording.log.encryption import NO_KEYS, RecordCipher
 from kilocam.recording.log.errors import FootageAway, FootageLocked, FormatError, LogError

@@ -240,11 +240,6 @@ def piece_of(header: RecordHeader, payload: bytes) -> Piece:
     )
 
 
-def drafted_piece(header: bytes, payload: bytes) -> Piece:
-    """Make the piece of a header that lacks its hash and checksum."""
-    return piece_of(unpack_header(_sealed(header[: -_CRC.size])), payload)
-
-
 def file_payload(name: FileName, epoch: int, last_moments: dict[str, int]) -> bytes:
     """The payload of a file's first record: its origin, and where each camera's footage ended."""
     return json.dumps(
@@ -338,15 +333,13 @@ def gap_of(payload: bytes) -> Gap:
 class PackedSession:
     """A session with its payload and header parts, packed once."""
 
-    __slots__ = ("blank_header", "header_template", "payload", "session", "session_header")
+    __slots__ = ("header_template", "payload", "session", "session_header")
 
     def __init__(self, session: CameraSession) -> None:
         key = CameraKey(session.tenant, session.camera)
         self.session = session
         self.header_template = HeaderTemplate(key, session.epoch, session.session)
         self.payload = session_payload(session)
-        self.blank_header = pack_record(self.header_template, RecordKind.PIECE, 0, b"")
-        """The header of an empty piece, for compiled code to fill in."""
         self.session_header = pack_record(
             self.header_template, RecordKind.SESSION, 0, self.payload, wall_us=session.started_us
         )

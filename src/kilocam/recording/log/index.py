@@ -7,14 +7,12 @@ each piece. `IndexHead` finds a camera in a stored index.
 import struct
 from bisect import bisect_left
 from collections.abc import Iterator
-from functools import cache, lru_cache
-from types import ModuleType
+from functools import lru_cache
 from typing import NamedTuple
 
 from blake3 import blake3
 
 from kilocam.core import CameraKey, PieceFlag
-from kilocam.core.compiled import load_compiled
 from kilocam.recording.log.errors import FormatError
 from kilocam.recording.log.format import (
     HEADER_MIN,
@@ -104,12 +102,6 @@ class FileFooter(NamedTuple):
 
 EntryFields = tuple[int, int, int, int, int, int, int, int, int]
 """An `IndexEntry` or a plain tuple: a writer creates 2000 a second and needs no names."""
-
-
-@cache
-def compiled_records() -> ModuleType | None:
-    """`_piece_records.c`, which packs and indexes the usual pieces; None if it is not built."""
-    return load_compiled("kilocam.recording.log._piece_records").module
 
 
 def unpack_entries(data: bytes) -> list[IndexEntry]:
@@ -254,13 +246,8 @@ def _row(digest: bytes, key: CameraKey, start: int, name_at: int, data: bytes) -
 
 
 def summarise_entries(data: bytes) -> tuple[int, int, bool]:
-    """Start and end of stored entries, and whether they are only pieces without a hole."""
-    compiled = compiled_records()
-    return (compiled and compiled.summarise(data, JITTER_TOLERANCE_US)) or _summarise(data)
-
-
-def _summarise(data: bytes) -> tuple[int, int, bool]:
-    """One pass over plain tuples: a file of 20,000 entries is sealed while others are written."""
+    """Start and end of stored entries, and whether they are only pieces without a gap."""
+    # One pass over plain tuples: a file of 20,000 entries is sealed while others are written.
     spans = list(_SPAN.iter_unpack(data))
     timed = [span for span in spans if span[3] != _SESSION] or spans
     first = last = timed[0][0]

@@ -24,7 +24,6 @@ from kilocam.recording.log.disk_identity import DiskIdentities
 from kilocam.recording.log.file_names import check_recorder, unusable_path_error
 from kilocam.recording.log.format import PackedSession
 from kilocam.recording.log.gop_tracker import GopSink, GopTracker, LogPosition
-from kilocam.recording.log.index import compiled_records
 from kilocam.recording.log.maintain.retention import Retention
 from kilocam.recording.log.maintain.retention_clock import BootTimeClock
 from kilocam.recording.log.options import LogOptions
@@ -39,8 +38,6 @@ from kilocam.recording.log.write.disk_writer_pool import DiskWriterPool
 from kilocam.recording.log.write.recovery import RecoveryResult
 from kilocam.recording.log.write.write_buffer import (
     BufferedCamera,
-    BufferedRecord,
-    DraftRecord,
     PendingRecord,
 )
 from kilocam.recording.types.sub_streams import (
@@ -122,8 +119,6 @@ class LogWriter:
         self.epoch = 0
         self._paths = [Path(path) for path in paths]
         self._options = options or LogOptions()
-        compiled = None if self._options.cipher.encrypts else compiled_records()
-        self._draft = compiled.draft_piece if compiled else None
         self._gop_sink = gops
         self._crash_cause = died
         self._clock = clock or SystemClock()
@@ -257,8 +252,7 @@ class LogWriter:
         end = wall_us + duration_us
         if state.last_us is None or end > state.last_us:
             state.last_us = end
-        draft = self._draft and self._draft(DraftRecord, state, packed, sequence, piece)
-        self._push(state, draft or PendingRecord(state, packed, sequence, piece))
+        self._push(state, PendingRecord(state, packed, sequence, piece))
         if self._gop_sink is not None:
             tracker = state.gop_tracker
             if tracker is None:
@@ -428,7 +422,7 @@ class LogWriter:
         self._sequence = sequence = now if now > self._sequence else self._sequence + 1
         return sequence
 
-    def _push(self, state: CameraWriterState, record: BufferedRecord) -> None:
+    def _push(self, state: CameraWriterState, record: PendingRecord) -> None:
         while not state.disk_writer.buffer.push(record):
             state.disk_writer = self._disk_writers.writer_for(state.key)
 

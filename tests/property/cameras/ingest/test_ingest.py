@@ -5,7 +5,6 @@ from collections.abc import Callable, Sequence
 
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from tests.fakes.packet_loops import each_loop  # noqa: F401 - a fixture
 from tests.unit.cameras.ingest.rtp_frames import IDR, PPS, RATE, SPS, P, RtpSender, split
 from tests.unit.cameras.ingest.socket_session import SECOND, SOUND, VIDEO, SessionOnFakeSocket
 

@@ -11,7 +11,7 @@ from typing import Any
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kilocam.media.bitstream import H265QpReader
+from kilocam.cameras.ingest.activity.slice_qp import H265QpReader
 from kilocam.media.bitstream.bit_reader import BitWriter
 from kilocam.media.bitstream.h264_nal import escape
 from kilocam.media.bitstream.h265_pps import parse_h265_pps

@@ -8,12 +8,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kilocam.cameras.ingest.activity.slice_qp import H264QpReader, H265QpReader
 from kilocam.media.bitstream import (
     AudioSpecificConfig,
     BitReader,
     BitstreamError,
-    H264QpReader,
-    H265QpReader,
     build_avc_config,
     build_h265_config,
     is_key,

@@ -10,7 +10,6 @@ import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from tests.fakes.packet_loops import each_loop  # noqa: F401 - a fixture
 from tests.unit.cameras.ingest.rtp_frames import IDR, PPS, RATE, SPS, P, RtpSender, split
 
 from kilocam.cameras.ingest.activity.h264 import H264ActivityMeter
@@ -351,7 +350,7 @@ def test_foreign_packets_are_not_counted(
         data = (camera.frame(SPS, PPS, IDR) if n % 20 == 0 else camera.frame(P)) + other(camera, n)
         sent += data
         cuts += piece_scanner.feed(data)
-    assert b"".join(cut.payload for cut in cuts) + piece_scanner._tail == sent
+    assert b"".join(cut.payload for cut in cuts + piece_scanner.finish()) == sent
     assert sum(cut.frames for cut in cuts) == 40
     assert {cut.flags for cut in cuts} == {PieceFlag.NONE, PieceFlag.KEY}
     media = [cut for cut in cuts if cut.media]
@@ -446,3 +445,23 @@ def test_q28_marker_on_each_slice_does_not_divide_a_frame(
         reference=0, channels=frozenset({0}), clock_rate=RATE, activity_meter=meter()
     )
     assert sum(cut.frames for cut in piece_scanner.feed(data)) == 5
+
+
+def test_clock_rate_beyond_64_bits_loses_no_packet() -> None:
+    data, meter = RtpSender().gop(), H264ActivityMeter()
+    huge = PieceScanner(
+        reference=0, channels=frozenset({0}), clock_rate=2**70, activity_meter=meter
+    )
+    assert b"".join(each.payload for each in huge.feed(data)) == data
+
+
+def test_error_of_the_meter_reaches_the_caller() -> None:
+    class BrokenMeter(H264ActivityMeter):
+        def classify(self, data: bytes, body: int, end: int, *, packed: bool = False) -> int:
+            raise LookupError
+
+    broken = PieceScanner(
+        reference=0, channels=frozenset({0}), clock_rate=RATE, activity_meter=BrokenMeter()
+    )
+    with pytest.raises(LookupError):
+        broken.feed(RtpSender().gop())

@@ -48,9 +48,6 @@ class FakeClient:
     def end(self, reason: str, *, reset: bool = False) -> None:
         self.ended.append(reason)
 
-    def interrupt(self) -> None:
-        pass
-
 
 async def obey(steered: FakeSimulator, command: object) -> dict[str, object]:
     control = ControlSocket(steered, None, Path("ledger.jsonl"))

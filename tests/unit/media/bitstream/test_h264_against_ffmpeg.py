@@ -4,9 +4,9 @@ from collections.abc import Callable
 
 import pytest
 
+from kilocam.cameras.ingest.activity.slice_qp import H264QpReader
 from kilocam.media.bitstream import (
     H264NalKind,
-    H264QpReader,
     H264SliceKind,
     h264_nal_kind,
     is_idr,

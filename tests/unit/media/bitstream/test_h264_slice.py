@@ -4,7 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from kilocam.media.bitstream import BitstreamError, H264Pps, H264QpReader, H264SliceKind, H264Sps
+from kilocam.cameras.ingest.activity.slice_qp import H264QpReader
+from kilocam.media.bitstream import BitstreamError, H264Pps, H264SliceKind, H264Sps
 from kilocam.media.bitstream.bit_reader import BitWriter
 from kilocam.media.bitstream.h264_nal import escape
 from kilocam.media.bitstream.h264_slice import h264_slice_kind, h264_slice_qp

@@ -4,9 +4,9 @@ from collections.abc import Callable
 
 import pytest
 
+from kilocam.cameras.ingest.activity.slice_qp import H265QpReader
 from kilocam.media.bitstream import (
     H265NalKind,
-    H265QpReader,
     h265_nal_kind,
     is_h265_picture,
     split_annex_b,

@@ -5,7 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from kilocam.media.bitstream import BitstreamError, H265QpReader
+from kilocam.cameras.ingest.activity.slice_qp import H265QpReader
+from kilocam.media.bitstream import BitstreamError
 from kilocam.media.bitstream.bit_reader import BitWriter
 from kilocam.media.bitstream.h264_nal import escape
 from kilocam.media.bitstream.h265_pps import H265Pps, parse_h265_pps

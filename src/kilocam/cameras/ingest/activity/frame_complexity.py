@@ -10,22 +10,19 @@ from dataclasses import dataclass
 from math import log2
 from typing import NamedTuple, Protocol
 
-from kilocam.cameras.ingest.compiled_loop import compiled_packet_loop
-from kilocam.core.compiled import shared_with
-
 UNDECIDED, OTHER, KEY, BEGIN = range(4)
-"""What a packet shows about its access unit."""
+"""What a packet shows about its access unit; see `ActivityMeter.classify`."""
 SAMPLES_PER_GOP = 15
-"""An approximate number, every second frame at 15 frames a second."""
+"""About this many frames of each GOP are sampled: every second one at 15 frames a second."""
 _MAX_QP = 87
-"""51, or more with a higher bit depth."""
+"""The highest valid quantiser: 51 for video of 8 bits, and 6 more for each further bit."""
 
 
 class PieceComplexity(NamedTuple):
     """The activity of the frames sampled in a piece."""
 
     complexity: float
-    """Their mean complexity times their number."""
+    """The geometric mean of the sampled frames' complexity, times the number of these frames."""
     sampled: int
     onset: float
     """Complexity of the first frame after a key frame; 0 without one."""
@@ -53,76 +50,33 @@ class SkippablePackets:
 NO_SKIPPABLE_PACKETS = SkippablePackets(frozenset(), frozenset(), 1, frozenset(), frozenset())
 
 
-class ActivityMeter(Protocol):
-    """The interface between the scanner and the activity meter of a codec."""
-
-    pending: bool
-    """A sampled frame needs its size."""
-    skip: int
-    """Number of frames to skip before the next sample; the scanner counts down."""
-    skippable: SkippablePackets
-    """How the scanner recognises skipped frames."""
-
-    sampled: int
-    """Number of sampled frames since `take`."""
-
-    def add_frame_size(self, size: int) -> None:
-        """Set the size of the sampled frame."""
-
-    def take(self) -> PieceComplexity:
-        """Return the activity of the frames sampled since the last call."""
-
-    def continues(self, head: bytes) -> bool:
-        """Whether a payload with these first bytes is a further slice of the same frame."""
-
-    def classify(self, data: bytes, body: int, end: int) -> int:
-        """Determine what the RTP payload `data[body:end]` shows about its access unit.
-
-        Returns:
-            KEY or OTHER for the first slice; BEGIN for parameter sets before a key frame; otherwise
-            UNDECIDED.
-        """
-
-
 class SliceQpReader(Protocol):
-    """Reads the quantiser of slices: `bitstream.H264QpReader` or `bitstream.H265QpReader`."""
+    """Reads the quantiser of slices: `slice_qp.py` has the readers of H.264 and H.265."""
 
     def qp(self, head: bytes) -> int | None:
         """The quantiser of a slice from its first bytes; None if it cannot be read."""
 
 
-@shared_with(compiled_packet_loop())
-class SamplerState:
-    """The numbers of a `ComplexitySampler`."""
+class ActivityMeter:
+    """Recognises the key frames of a track, and samples some of the frames between them.
 
-    __slots__ = (
-        "_bits",
-        "_frames",
-        "_onset",
-        "_qp",
-        "_skip_total",
-        "_stride",
-        "pending",
-        "sampled",
-        "skip",
-    )
-
-
-class ComplexitySampler(SamplerState):
-    """Counts the frames of a track and samples some of those between key frames.
-
-    `_packet_loop.c` repeats `add_frame_size`, `take` and `_slice`, with these attributes. For
-    codecs with `SkippablePackets` it also reads the `known_layouts` of the reader, again after each
-    of its calls of `classify`.
+    The scanner shows it the first packets of each frame. Each codec has a subclass that reads them.
     """
 
-    __slots__ = ("_reader", "samples_all")
+    __slots__ = (
+        "_bits", "_frames", "_onset", "_qp", "_reader", "_skip_total", "_stride", "pending",
+        "sampled", "samples_all", "skip",
+    )  # fmt: skip
+
+    skippable = NO_SKIPPABLE_PACKETS
+    """Lets the scanner count down `skip` without a call of `classify`."""
 
     def __init__(self) -> None:
         self._reader: SliceQpReader | None = None
         """None until the parameter sets are known."""
         self.samples_all = False
         self._stride = 1
+        """One frame in this many is sampled."""
         self._frames = 0
         """Frames from the key frame to the last sampled one."""
         self._skip_total = self.skip = 0
@@ -131,10 +85,25 @@ class ComplexitySampler(SamplerState):
         self._bits = self._onset = 0.0
         """Sum of log2(complexity) of the sampled frames."""
         self.pending = False
+        """A sampled frame waits for `add_frame_size`."""
         self.sampled = 0
+        """Number of sampled frames since `take`."""
+
+    def continues(self, head: bytes) -> bool:
+        """Whether a payload with these first bytes is a further slice of the same frame."""
+        raise NotImplementedError
+
+    def classify(self, data: bytes, body: int, end: int) -> int:
+        """Determine what the RTP payload `data[body:end]` shows about its access unit.
+
+        Returns:
+            KEY or OTHER for the first slice; BEGIN for parameter sets before a key frame; otherwise
+            UNDECIDED.
+        """
+        raise NotImplementedError
 
     def add_frame_size(self, size: int) -> None:
-        """See `ActivityMeter`."""
+        """Complete the sample of a frame with its size in bytes, once its last packet has come."""
         self.pending = False
         bits = log2(size) + self._qp / 6
         if self._frames == 1:
@@ -143,11 +112,11 @@ class ComplexitySampler(SamplerState):
         self.sampled += 1
 
     def take(self) -> PieceComplexity:
-        """See `ActivityMeter`."""
+        """Return the activity of the frames sampled since the last call; there must be some."""
         sampled = self.sampled
-        result = PieceComplexity(sampled * 2.0 ** (self._bits / sampled), sampled, self._onset)
+        values = (sampled * 2.0 ** (self._bits / sampled), sampled, self._onset)
         self.sampled, self._bits, self._onset = 0, 0.0, 0.0
-        return result
+        return tuple.__new__(PieceComplexity, values)
 
     def _key(self) -> int:
         frames = self._frames + self._skip_total - self.skip

@@ -10,10 +10,10 @@ from kilocam.cameras.ingest.activity.frame_complexity import (
     KEY,
     OTHER,
     UNDECIDED,
-    ComplexitySampler,
+    ActivityMeter,
     SkippablePackets,
 )
-from kilocam.media.bitstream import H264QpReader
+from kilocam.cameras.ingest.activity.slice_qp import H264QpReader
 
 HEAD_BYTES = 40
 
@@ -23,20 +23,21 @@ _SLICE_HEADS = tuple(bytes((first & 0xE0 | _SLICE,)) for first in range(256))
 """The NAL header of a slice, by the first byte of its fragments."""
 _RELEVANT = (_START_CODE, _SLICE, _IDR, _SPS, _PPS, _STAP_A, _FU_A)
 """NAL unit types to read. Others are ignored, as SEI may precede each frame."""
+_SKIPPABLE = SkippablePackets(
+    slices=frozenset(head for head in range(256) if head & 31 == _SLICE),
+    fragments=frozenset(head for head in range(256) if head & 31 == _FU_A),
+    header=1,
+    parts=frozenset(head for head in range(256) if head & 31 == _SLICE),
+    silent=frozenset(head for head in range(256) if head & 31 not in _RELEVANT),
+)
 
 
-class H264ActivityMeter(ComplexitySampler):
-    """Reads the first packets of each access unit of an H.264 track; see `ActivityMeter`."""
+class H264ActivityMeter(ActivityMeter):
+    """Reads the first packets of each access unit of an H.264 track."""
 
     __slots__ = ("_key_aggregate", "_pps", "_sps")
 
-    skippable = SkippablePackets(
-        slices=frozenset(head for head in range(256) if head & 31 == _SLICE),
-        fragments=frozenset(head for head in range(256) if head & 31 == _FU_A),
-        header=1,
-        parts=frozenset(head for head in range(256) if head & 31 == _SLICE),
-        silent=frozenset(head for head in range(256) if head & 31 not in _RELEVANT),
-    )
+    skippable = _SKIPPABLE
 
     def __init__(self) -> None:
         super().__init__()

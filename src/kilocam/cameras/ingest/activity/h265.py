@@ -10,12 +10,12 @@ from kilocam.cameras.ingest.activity.frame_complexity import (
     NO_SKIPPABLE_PACKETS,
     OTHER,
     UNDECIDED,
-    ComplexitySampler,
+    ActivityMeter,
     SkippablePackets,
 )
+from kilocam.cameras.ingest.activity.slice_qp import H265QpReader
 from kilocam.media.bitstream import (
     H265NalKind,
-    H265QpReader,
     h265_nal_kind,
     is_h265_base,
     is_h265_picture,
@@ -33,8 +33,8 @@ _TRAILING = range(10)
 _START_CODE = b"\0\0\1"
 
 
-class H265ActivityMeter(ComplexitySampler):
-    """Reads the first packets of each access unit of an H.265 track; see `ActivityMeter`."""
+class H265ActivityMeter(ActivityMeter):
+    """Reads the first packets of each access unit of an H.265 track."""
 
     __slots__ = ("_pps", "_sps")
 
@@ -124,7 +124,7 @@ class NumberedH265ActivityMeter(H265ActivityMeter):
 
     __slots__ = ()
 
-    skippable = NO_SKIPPABLE_PACKETS  # the compiled loop would read the number as a slice header
+    skippable = NO_SKIPPABLE_PACKETS  # only `classify` knows where the numbers stand
 
     def __init__(self, sets: Iterable[bytes]) -> None:
         super().__init__()

@@ -2,9 +2,8 @@
 
 from kilocam.cameras.ingest.activity.frame_complexity import (
     KEY,
-    NO_SKIPPABLE_PACKETS,
     OTHER,
-    ComplexitySampler,
+    ActivityMeter,
 )
 from kilocam.media.rtsp.depacketize_jpeg import is_jpeg_start
 
@@ -14,12 +13,10 @@ piece is marked only if it ends this long after the last mark: 2 s, less some ji
 _HEAD_BYTES = 16
 
 
-class JpegKeyFrames(ComplexitySampler):
+class JpegKeyFrames(ActivityMeter):
     """An `ActivityMeter` without samples, as the size of a picture does not show change."""
 
     __slots__ = ()
-
-    skippable = NO_SKIPPABLE_PACKETS
 
     def continues(self, head: bytes) -> bool:
         """See `ActivityMeter`; the fragment offset tells."""

@@ -6,10 +6,9 @@ from math import log2
 
 from kilocam.cameras.ingest.activity.frame_complexity import (
     BEGIN,
-    NO_SKIPPABLE_PACKETS,
     OTHER,
     UNDECIDED,
-    ComplexitySampler,
+    ActivityMeter,
 )
 from kilocam.media.bitstream import BitstreamError
 from kilocam.media.bitstream.mpeg4_video import (
@@ -34,12 +33,10 @@ class _QpReader:
         return round(6 * log2(quantiser)) if quantiser else None
 
 
-class Mpeg4ActivityMeter(ComplexitySampler):
+class Mpeg4ActivityMeter(ActivityMeter):
     """The `ActivityMeter` of MPEG-4 part 2."""
 
     __slots__ = ()
-
-    skippable = NO_SKIPPABLE_PACKETS
 
     def continues(self, head: bytes) -> bool:
         """See `ActivityMeter`."""

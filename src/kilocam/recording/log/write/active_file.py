@@ -1,25 +1,13 @@
-"""The active files of one disk: records are appended (P1), synced (P2) and finally sealed (P3).
+"""A log file while it grows: records are appended (P1), and finally it is sealed (P3)."""
 
-The writer thread appends. An fdatasync takes 20 to 230 ms and sealing takes longer, so another
-thread does both. A `kill -9` then loses no more than one write interval.
-"""
-
-import contextlib
 import logging
 import struct
-import threading
-import time
-import zlib
-from collections.abc import Callable
 from pathlib import Path
 
-from blake3 import blake3
-
-from kilocam.core import Clock, Gap, GapCause
-from kilocam.core.tasks import supervised_thread
+from kilocam.core import Gap, GapCause
 from kilocam.recording.log.disk import Disk, write_all
 from kilocam.recording.log.encryption import NO_KEYS, RecordCipher
-from kilocam.recording.log.file_names import DISK_FULL_ERRNOS, FileName
+from kilocam.recording.log.file_names import FileName
 from kilocam.recording.log.format import (
     HeaderTemplate,
     PackedSession,
@@ -33,26 +21,15 @@ from kilocam.recording.log.index import (
     DURABLE_MARK,
     EntryFields,
     IndexBuilder,
-    compiled_records,
     seal_tail,
-    unpack_entries,
 )
-from kilocam.recording.log.options import LogOptions
-from kilocam.recording.log.write.page_cache import PageCacheLimit
-from kilocam.recording.log.write.recovery import recover_file
 from kilocam.recording.log.write.write_buffer import (
     BufferedCamera,
     BufferedGap,
-    BufferedRecord,
-    BufferPosition,
-    DraftRecord,
     PendingRecord,
-    WriteBuffer,
 )
 
 _PIECE, _SESSION, _GAP = int(RecordKind.PIECE), int(RecordKind.SESSION), int(RecordKind.GAP)
-_FIRST_SEAL_WAIT_S, _MAX_SEAL_WAIT_S = 0.5, 60.0
-_MAX_DURABLE_DELAY_S = 60.0
 _log = logging.getLogger(__name__)
 
 
@@ -62,8 +39,8 @@ class WriteBatch:
     def __init__(self) -> None:
         self.buffers: list[bytes] = []
         """Header and payload of each record, alternating."""
-        self.entries: list[tuple[BufferedCamera, EntryFields | bytes]] = []
-        """The index entry of each record of a camera; compiled code packs it at once."""
+        self.entries: list[tuple[BufferedCamera, EntryFields]] = []
+        """The index entry of each record of a camera."""
         self.sessions: dict[BufferedCamera, int] = {}
         self.gaps: list[tuple[int, BufferedGap]] = []
         """Each with its offset."""
@@ -108,7 +85,7 @@ class ActiveFile:
         self._add_file_record(batch, RecordKind.FILE, payload)
         self._write(batch)
 
-    def append(self, records: list[BufferedRecord]) -> None:
+    def append(self, records: list[PendingRecord]) -> None:
         """Write records (P1). After an OSError the file is unchanged and none of them counts."""
         batch = WriteBatch()
         if self.durable > self._marked:
@@ -136,47 +113,25 @@ class ActiveFile:
                     gaps.append((camera, each.sequence, gap))
         return gaps
 
-    def _pack(self, batch: WriteBatch, records: list[BufferedRecord]) -> None:
-        compiled = compiled_records() if self._encrypt is None else None
-        at, offset = 0, self.size + sum(map(len, batch.buffers))
-        while at < len(records):
-            if compiled is not None and isinstance(records[at], DraftRecord):
-                at, offset = compiled.add_drafts(
-                    DraftRecord,
-                    blake3,
-                    zlib.crc32,
-                    self._sessions,
-                    batch.sessions,
-                    batch.buffers,
-                    batch.entries,
-                    records,
-                    at,
-                    offset,
-                )
-                continue
+    def _pack(self, batch: WriteBatch, records: list[PendingRecord]) -> None:
+        offset = self.size + sum(map(len, batch.buffers))
+        for record in records:
             try:
-                offset = self._add(batch, records[at], offset)
+                offset = self._add(batch, record, offset)
             except (struct.error, TypeError, ValueError, OverflowError) as error:
-                offset = self._store_gap_instead(batch, records[at], offset, error)
-            at += 1
+                offset = self._store_gap_instead(batch, record, offset, error)
 
-    def _index(self, entries: list[tuple[BufferedCamera, EntryFields | bytes]]) -> None:
-        compiled, at = compiled_records(), 0
-        while at < len(entries):
-            if compiled and (at := compiled.index_records(self.index, entries, at)) == len(entries):
-                return
-            camera, entry = entries[at]
-            fields = unpack_entries(entry)[0] if isinstance(entry, bytes) else entry
-            end = self.index.add(camera.key, fields)
+    def _index(self, entries: list[tuple[BufferedCamera, EntryFields]]) -> None:
+        for camera, entry in entries:
+            end = self.index.add(camera.key, entry)
             if camera.stored_us is None or end > camera.stored_us:
                 camera.stored_us = end
-            at += 1
 
     def _add_file_record(self, batch: WriteBatch, kind: RecordKind, payload: bytes) -> None:
         header = pack_record(self._file_header, kind, self.index.last_sequence, payload)
         batch.buffers += (header, payload)
 
-    def _add(self, batch: WriteBatch, record: BufferedRecord, offset: int) -> int:
+    def _add(self, batch: WriteBatch, record: PendingRecord, offset: int) -> int:
         # Pack first: if this fails, the batch is unchanged.
         camera, packed = record.camera, record.packed
         sequence, content = record.sequence, record.value
@@ -207,7 +162,7 @@ class ActiveFile:
         return offset + length
 
     def _store_gap_instead(
-        self, batch: WriteBatch, record: BufferedRecord, offset: int, error: Exception
+        self, batch: WriteBatch, record: PendingRecord, offset: int, error: Exception
     ) -> int:
         """Store a gap for a piece that fits into no record, so that other cameras lose nothing."""
         _log.error(
@@ -293,247 +248,3 @@ class ActiveFile:
         fd, self.fd = self.fd, -1
         if fd >= 0:
             self._disk.close(fd)
-
-
-class GroupCommitter:
-    """Syncs and seals the active files of one disk in a thread of its own.
-
-    Only the writer thread uses `files` and `written`, and calls `seal_where`, `give_up_files` and
-    `finish`.
-    """
-
-    def __init__(
-        self,
-        path: Path,
-        buffer: WriteBuffer,
-        *,
-        options: LogOptions,
-        disk: Disk,
-        clock: Clock,
-        on_disk_full: Callable[[Path, OSError], None],
-    ) -> None:
-        self.files: dict[int, ActiveFile] = {}
-        """Files that are being written, by retention."""
-        self.written = BufferPosition(0, 0)
-        """Position up to which all records are in files."""
-        self.failure: Exception | None = None
-        """Error of a sync or seal; the writer thread handles it."""
-        self.busy_since: float | None = None
-        self.page_cache = PageCacheLimit(disk, clock)
-        self.deferred_sealer = DeferredSealer(path, disk, clock)
-        self._path = path
-        self._buffer = buffer
-        self._options = options
-        self._disk = disk
-        self._clock = clock
-        self._on_disk_full = on_disk_full
-        self._to_seal: list[ActiveFile] = []
-        self._unsealable: list[ActiveFile] = []
-        """Files whose seal has failed, until `replace_unsynced` has seen them."""
-        self._wake = threading.Event()
-        self._finished = threading.Event()
-        self._thread = threading.Thread(target=self._loop, name="log-commit", daemon=True)
-
-    def start(self) -> None:
-        """Start the thread."""
-        self._thread.start()
-
-    def join(self, timeout_s: float) -> bool:
-        """Wait for the last commit after `finish`; False if it did not complete in time."""
-        if self._thread.is_alive():
-            self._thread.join(timeout_s)
-        self.deferred_sealer.stop()
-        return not self._thread.is_alive() and not self.files
-
-    def commit_now(self) -> None:
-        """Commit without waiting for the interval."""
-        self._wake.set()
-
-    def unsealed(self) -> list[ActiveFile]:
-        """Unsealed files that can be read; for any thread."""
-        return [file for file in (*self._to_seal, *self.files.values()) if not file.disk_failed]
-
-    def replace_unsynced(self) -> None:
-        """Put gaps into the buffer for all that is not synced; footage that survives hides them.
-
-        Call it before the next file of these cameras begins, whose records must be in order.
-        """
-        # In the order in which a file passes through these lists, so that none is missed.
-        files = [*self.files.values(), *self._to_seal, *self._unsealable]
-        self._unsealable = [each for each in self._unsealable if each not in files]
-        self._buffer.add_gaps([gap for file in files for gap in file.unsynced_gaps()])
-
-    # -- called by the writer thread ---------------------------------------------------------
-
-    def seal_where(self, due: Callable[[ActiveFile], bool]) -> None:
-        """Stop writing to the files that are `due`, and seal them."""
-        for retention_us, file in list(self.files.items()):
-            if due(file):
-                self._to_seal.append(file)
-                del self.files[retention_us]
-                self._wake.set()
-
-    def give_up_files(self) -> None:
-        """Stop writing to all files after a disk error; `DeferredSealer` seals them."""
-        self.failure = None
-        self.replace_unsynced()
-        for file in list(self.files.values()):
-            file.disk_failed = True
-        self.seal_where(lambda _: True)
-
-    def finish(self) -> None:
-        """Commit once more after the last write, then end."""
-        self._finished.set()
-        self._wake.set()
-
-    # -- P2, P3 ------------------------------------------------------------------------------
-
-    def _loop(self) -> None:
-        is_last = False
-        while not is_last:
-            self._wake.wait(self._options.sync_us / 1e6)
-            self._wake.clear()
-            is_last = self._finished.is_set()
-            try:
-                self._commit()
-            except Exception as error:  # noqa: BLE001 - the writer thread handles it
-                self.failure = error
-            finally:
-                self.busy_since = None
-
-    def _commit(self) -> None:
-        position, all_safe = self.written, True
-        for file in list(self.files.values()):
-            self.busy_since = time.monotonic()  # for each file, as many files may take long
-            all_safe = self._sync(file) and all_safe
-        for file in list(self._to_seal):
-            self.busy_since = time.monotonic()
-            all_safe = self._seal_or_give_up(file) and all_safe
-        if all_safe and not self.deferred_sealer.delays_durable:
-            self._buffer.set_durable(position)
-
-    def _sync(self, file: ActiveFile) -> bool:
-        if file.disk_failed:
-            return False
-        size = file.size
-        if size == file.durable:
-            return True
-        try:
-            self._disk.sync(file.fd)
-            if not file.durable:
-                self._disk.sync_directory(self._path)
-        except OSError as error:
-            # After a failed fdatasync the kernel no longer knows which pages to write. A later
-            # success proves nothing, so the file is given up.
-            _log.warning("storage path %s: sync failed: %s", self._path, error)
-            file.disk_failed, self.failure = True, error
-            return False
-        file.durable = size
-        return True
-
-    def _seal_or_give_up(self, file: ActiveFile) -> bool:
-        """Seal or close a file that is no longer written; False if its bytes may be lost."""
-        if not file.disk_failed:
-            try:
-                self.page_cache.add_sealed(file.seal(self._clock.wall_us()))
-            except Exception as error:  # noqa: BLE001 - its records can be recovered
-                if (
-                    isinstance(error, OSError)
-                    and error.errno in DISK_FULL_ERRNOS
-                    and not file.disk_failed
-                ):
-                    self._on_disk_full(self._path, error)
-                    return False
-                _log.warning("log file %s: cannot be sealed: %r", file.path, error)
-                self._unsealable.append(file)
-                file.disk_failed, self.failure = True, error
-        self._to_seal.remove(file)
-        try:
-            file.close()
-        except OSError as error:
-            _log.warning("log file %s: closing it failed: %s", file.path, error)
-        if file.disk_failed:
-            self.deferred_sealer.add(file.name, hold=file.durable < file.size)
-        return not file.disk_failed
-
-
-class DeferredSealer:
-    """Seals files whose disk failed, as soon as the disk works again (P4).
-
-    It tries at growing intervals, in a thread of its own while there are such files, as reading one
-    may take seconds or hang. After a stop the next start seals the rest.
-    """
-
-    def __init__(self, path: Path, disk: Disk, clock: Clock) -> None:
-        self._path = path
-        self._disk = disk
-        self._clock = clock
-        self._lock = threading.Lock()
-        self._holds: dict[FileName, float] = {}
-        """Until when each file delays the durable position."""
-        self._added = threading.Event()
-        self._stopping = threading.Event()
-        self._thread: threading.Thread | None = None
-
-    def add(self, name: FileName, *, hold: bool = False) -> None:
-        """Seal a file later; with `hold` it delays the durable position, as bytes may be lost."""
-        with self._lock:
-            until = time.monotonic() + _MAX_DURABLE_DELAY_S if hold else 0.0
-            self._holds[name] = max(until, self._holds.get(name, 0.0))
-            self._added.set()
-            if self._thread is None and not self._stopping.is_set():
-                self._thread = supervised_thread("sealing files", self._loop, "log-leftovers")
-                self._thread.start()
-
-    @property
-    def delays_durable(self) -> bool:
-        """Whether a file with a failed sync delays the durable position.
-
-        The delay ends after a minute, so that a bad sector does not stop all readers of `durable`.
-        """
-        with self._lock:
-            return any(time.monotonic() < until for until in self._holds.values())
-
-    def stop(self) -> None:
-        """Stop the thread without waiting for a disk that hangs."""
-        self._stopping.set()
-        self._added.set()
-        thread = self._thread
-        if thread is not None:
-            thread.join(1.0)
-
-    def _loop(self) -> None:
-        wait_s = _FIRST_SEAL_WAIT_S
-        while True:
-            if self._added.wait(wait_s):  # a new file starts again with the short interval
-                self._added.clear()
-                wait_s = _FIRST_SEAL_WAIT_S
-                self._stopping.wait(wait_s)
-            if self._stopping.is_set():
-                return
-            wait_s = min(2 * wait_s, _MAX_SEAL_WAIT_S)
-            for name in list(self._holds):
-                if self._seal(name):
-                    with self._lock:
-                        del self._holds[name]
-            with self._lock:
-                if not self._holds:
-                    self._thread = None
-                    return
-
-    def _seal(self, name: FileName) -> bool:
-        file = self._path / str(name)
-        try:
-            with contextlib.suppress(FileNotFoundError):
-                # After a failed sync the page cache proves nothing, so read from the disk.
-                self._disk.forget(file)
-            sealed = recover_file(self._path, name, self._disk, self._clock.wall_us())
-        except OSError as error:
-            _log.info("log file %s: cannot be sealed yet: %s", file, error)
-            return False
-        except Exception:  # noqa: BLE001 - the next start tries again
-            _log.exception("log file %s: sealing failed; the next start tries again", file)
-        else:
-            if sealed is not None:
-                _log.info("log file %s: sealed as %s", file, sealed.name)
-        return True

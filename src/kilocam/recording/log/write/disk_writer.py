@@ -2,7 +2,7 @@
 
 P1, P4 and P9 name procedures in `docs/design/record.md`.
 
-The writer's thread also prepares and recovers the storage path. `active_file.py` syncs and seals.
+The writer's thread also prepares and recovers the storage path. `group_committer.py` syncs.
 """
 
 import contextlib
@@ -19,14 +19,15 @@ from kilocam.recording.log.disk import Disk
 from kilocam.recording.log.disk_identity import ID_FILE, DiskIdentities
 from kilocam.recording.log.file_names import DISK_FULL_ERRNOS, FileName, list_names, prepare_path
 from kilocam.recording.log.options import LogOptions
-from kilocam.recording.log.write.active_file import ActiveFile, GroupCommitter
+from kilocam.recording.log.write.active_file import ActiveFile
 from kilocam.recording.log.write.files_under_mount import (
     OpenDirectory,
     PathReplaced,
     move_files_under_mount,
 )
+from kilocam.recording.log.write.group_committer import GroupCommitter
 from kilocam.recording.log.write.recovery import RecoveryResult, recover
-from kilocam.recording.log.write.write_buffer import BufferedRecord, WriteBuffer
+from kilocam.recording.log.write.write_buffer import PendingRecord, WriteBuffer
 
 _BATCH_ITEMS = 512
 """Number of records written at once. With two buffers each, they fill one writev (IOV_MAX)."""
@@ -325,7 +326,7 @@ class DiskWriter:
             self.busy_since = time.monotonic()  # for each batch, as a whole buffer may take long
             in_flight = buffer.in_flight
             rest = in_flight[_BATCH_ITEMS:]
-            classes: defaultdict[int, list[BufferedRecord]] = defaultdict(list)
+            classes: defaultdict[int, list[PendingRecord]] = defaultdict(list)
             for record in in_flight[:_BATCH_ITEMS]:
                 classes[record.camera.keep_us].append(record)
             while classes:
@@ -334,7 +335,7 @@ class DiskWriter:
                 del classes[retention_us]
                 buffer.in_flight = [*chain.from_iterable(classes.values()), *rest]
 
-    def _append(self, retention_us: int, records: list[BufferedRecord]) -> None:
+    def _append(self, retention_us: int, records: list[PendingRecord]) -> None:
         file = self._files.get(retention_us) or self._open(retention_us)
         before = file.size
         file.append(records)

@@ -11,7 +11,7 @@ from operator import itemgetter
 from typing import NamedTuple
 
 from kilocam.core import CameraKey, Gap, GapCause, Piece
-from kilocam.recording.log.format import HeaderTemplate, PackedSession, drafted_piece
+from kilocam.recording.log.format import HeaderTemplate, PackedSession
 from kilocam.recording.log.index import JITTER_TOLERANCE_US
 
 _CAMERAS_PER_LIMIT, _MAX_GROWTH = 500, 4
@@ -54,25 +54,6 @@ class PendingRecord:
         return self.value.payload if isinstance(self.value, Piece) else b""
 
 
-class DraftRecord(NamedTuple):
-    """A piece to store whose header `_piece_records.c` has packed, except for the hashes.
-
-    The writer thread then reads one object in place of a dozen numbers.
-    """
-
-    camera: BufferedCamera
-    packed: PackedSession
-    sequence: int
-    header: bytes
-    payload: bytes
-
-    @property
-    def value(self) -> Piece:
-        """The piece; slow."""
-        return drafted_piece(self.header, self.payload)
-
-
-BufferedRecord = PendingRecord | DraftRecord
 BufferedGap = tuple[BufferedCamera, int, Gap]
 """A gap that waits to be written: its camera, its sequence number and the gap."""
 
@@ -85,7 +66,7 @@ class BufferPosition(NamedTuple):
     """Highest sequence number accepted before that `take`."""
 
 
-def _size(record: BufferedRecord) -> int:
+def _size(record: PendingRecord) -> int:
     return _OVERHEAD + len(record.payload)
 
 
@@ -112,13 +93,13 @@ class WriteBuffer:
         """All records up to this sequence number are written and readable, but maybe not synced."""
         self.closed = False
         """The disk was given up: `push` refuses records, another disk takes them."""
-        self.in_flight: list[BufferedRecord] = []
+        self.in_flight: list[PendingRecord] = []
         """Taken records that are not written yet; the writer thread shortens the list."""
         self._take_number = 0
         self._durable_from_take = 0
         """Number of the first `take` that includes records handed over by a failed disk. Positions
         from earlier takes do not cover those records, so `set_durable` ignores them."""
-        self._records: deque[BufferedRecord] = deque()
+        self._records: deque[PendingRecord] = deque()
         self.bytes = 0
         """Bytes in the buffer."""
         self._gaps: dict[BufferedCamera, list[tuple[int, Gap]]] = {}
@@ -129,7 +110,7 @@ class WriteBuffer:
         growth = min(max(1, self._camera_count / _CAMERAS_PER_LIMIT), _MAX_GROWTH)
         self.limit = int(self._base_limit * growth)
 
-    def push(self, record: BufferedRecord) -> bool:
+    def push(self, record: PendingRecord) -> bool:
         """Append a record; False if the buffer is closed."""
         size = _OVERHEAD + len(record.payload)
         with self.lock:
@@ -204,7 +185,7 @@ class WriteBuffer:
             self.durable = self.pushed
             self.cause, self.closed = GapCause.DISK_SLOW, False
 
-    def _put_first(self, records: list[BufferedRecord]) -> None:
+    def _put_first(self, records: list[PendingRecord]) -> None:
         self._records.extendleft(reversed(records))
         self.bytes += sum(_size(record) for record in records)
         if self._records:

@@ -11,7 +11,7 @@ from tests.fakes.pieces import START_US
 
 from kilocam.recording.log.disk import Disk
 from kilocam.recording.log.file_names import FileName
-from kilocam.recording.log.write.active_file import DeferredSealer
+from kilocam.recording.log.write.deferred_sealer import DeferredSealer
 
 
 class UnreadableFilesDisk(Disk):

@@ -11,7 +11,7 @@ nearly always enough:
 """
 
 from collections.abc import Iterable
-from typing import NamedTuple
+from operator import and_
 
 from kilocam.media.bitstream.errors import BitstreamError
 from kilocam.media.bitstream.h264_pps import parse_h264_pps
@@ -23,8 +23,9 @@ from kilocam.media.bitstream.h265_sps import parse_h265_slice_context
 
 _ESCAPE = b"\x00\x00\x03"
 _LAYOUT_BYTES = 16
-_LAYOUT_BITS = 8 * _LAYOUT_BYTES
-_PACKED_BYTES = 2 * _LAYOUT_BYTES + 1
+"""A layout is kept only if the QP stands within these first bytes of the slice."""
+_MAX_CODE_ZEROS = 16
+"""No quantiser has an Exp-Golomb code with more leading zeros."""
 _H264_LAYOUTS = 4
 """Number of cached layouts. An encoder has one or two, which differ in the number of reference
 pictures."""
@@ -36,85 +37,106 @@ _KIND = {"1": _P, "010": _B, "011": _I, "00110": _P, "00111": _B, "0001000": _I}
 _IDR = 5
 
 
-class _HeaderLayout(NamedTuple):
-    """Position of the QP in slices with this layout, within the first 16 bytes."""
+class _HeaderLayout:
+    """The bits that slice headers of one kind have before their QP."""
 
-    mask: int
-    """Mask of all bits before the QP, without fields of fixed width."""
-    pattern: int
-    width: int
-    """Number of bits from the QP on."""
-    rest: int
-    """Mask of the bits from the QP on."""
+    __slots__ = ("mask", "pattern", "qp_at")
+
+    def __init__(self, mask: bytes, pattern: bytes, qp_at: int) -> None:
+        self.mask = mask
+        """Has a 1 for each bit before the QP, except in fields that change from frame to frame."""
+        self.pattern = pattern
+        """The values of the bits in `mask`."""
+        self.qp_at = qp_at
+        """Position of the QP in bits."""
+
+    def matches(self, head: bytes, size: int) -> bool:
+        """Whether the first `size` bytes of a slice begin with this layout."""
+        mask, pattern = self.mask, self.pattern
+        if len(mask) > size:
+            return False
+        for at in range(len(mask)):  # noqa: SIM110 - a generator would not be compiled to a loop
+            if head[at] & mask[at] != pattern[at]:
+                return False
+        return True
 
 
-def _plain_start(head: bytes) -> tuple[int, int]:
-    """The first 16 bytes as a number, and how many of its last bits are only padding.
+def _plain_size(head: bytes) -> int:
+    """The number of bytes before the first emulation prevention byte, at most `_LAYOUT_BYTES`.
 
-    The bytes end at the first emulation prevention. In a quiet scene many slices have one right
-    after their header, or are shorter than 16 bytes.
+    In a quiet scene many slices have such a byte right after their header.
     """
-    start = head[:_LAYOUT_BYTES]
-    if 3 in start and (at := start.find(_ESCAPE)) >= 0:  # one byte first: it is faster
-        start = start[: at + 2]
-    padding = _LAYOUT_BITS - 8 * len(start)
-    return int.from_bytes(start, "big") << padding, padding
+    size = min(len(head), _LAYOUT_BYTES)
+    for at in range(2, size):
+        if head[at] == 3 and head[at - 1] == 0 and head[at - 2] == 0:
+            return at
+    return size
+
+
+def _golomb_code(head: bytes, at: int, end: int) -> int | None:
+    """The Exp-Golomb code at bit `at` (H.264 section 9.1); None if it reaches beyond bit `end`."""
+    zeros = 0
+    while at < end and not head[at >> 3] >> (7 - (at & 7)) & 1:
+        zeros, at = zeros + 1, at + 1
+    if zeros > _MAX_CODE_ZEROS or at + zeros >= end:
+        return None
+    value = 0
+    for bit in range(at, at + zeros + 1):
+        value = value << 1 | head[bit >> 3] >> (7 - (bit & 7)) & 1
+    return value - 1
+
+
+def _signed(code: int) -> int:
+    """The value of a signed Exp-Golomb code (H.264 section 9.1.1)."""
+    return (code + 1) >> 1 if code & 1 else -(code >> 1)
 
 
 class SliceHeaderCache:
-    """The last layouts found.
+    """Remembers where the QP stands in the last kinds of slice headers, to spare parsing them.
 
     Args:
         max_layouts: maximum number of layouts.
     """
 
-    __slots__ = ("_layouts", "_max_layouts", "packed")
+    __slots__ = ("_layouts", "_max_layouts")
 
     def __init__(self, max_layouts: int) -> None:
         self._max_layouts = max_layouts
         self._layouts: list[_HeaderLayout] = []
-        self.packed = b""
-        """The layouts for compiled code: mask, pattern, and one byte with the QP's position."""
 
     def code(self, head: bytes) -> int | None:
         """The Exp-Golomb code of a header's QP; None if the layout is unknown."""
-        bits, padding = _plain_start(head)
-        for mask, pattern, width, rest in self._layouts:
-            if bits & mask == pattern:
-                bits &= rest
-                after = 2 * bits.bit_length() - width - 1  # bits after the code
-                return (bits >> after) - 1 if after >= padding else None
+        size = _plain_size(head)
+        for layout in self._layouts:
+            if layout.matches(head, size):
+                return _golomb_code(head, layout.qp_at, 8 * size)
         return None
 
-    def learn(self, head: bytes, end: int, values: Iterable[tuple[int, int]]) -> None:
+    def learn(self, head: bytes, qp_at: int, counters: Iterable[tuple[int, int]]) -> None:
         """Add a layout, unless it is too long or has emulation prevention before the QP.
 
         Args:
             head: the start of the slice.
-            end: position of the QP in bits.
-            values: position and width of each field of fixed width.
+            qp_at: position of the QP in bits.
+            counters: position and width in bits of each field that changes from frame to frame.
         """
-        start, padding = _plain_start(head)
-        if end >= _LAYOUT_BITS - padding:
+        size = _plain_size(head)
+        if qp_at >= 8 * size:
             return
-        width = _LAYOUT_BITS - end
-        rest = (1 << width) - 1
-        mask = (1 << _LAYOUT_BITS) - 1 - rest
-        for at, bits in values:
-            mask &= ~(((1 << bits) - 1) << (_LAYOUT_BITS - at - bits))
-        pattern = start & mask
-        if (mask, pattern, width, rest) in self._layouts:
-            return  # only the QP itself could not be read
-        self._layouts = [
-            _HeaderLayout(mask, pattern, width, rest),
-            *self._layouts[: self._max_layouts - 1],
-        ]
-        packed = ((mask << _LAYOUT_BITS | pattern) << 8 | end).to_bytes(_PACKED_BYTES, "big")
-        self.packed = packed + self.packed[: _PACKED_BYTES * (self._max_layouts - 1)]
+        for layout in self._layouts:
+            if layout.matches(head, size):
+                return  # only the QP itself could not be read
+        changing = {bit for at, width in counters for bit in range(at, at + width)}
+        mask = bytearray((qp_at + 7) // 8)
+        for bit in set(range(qp_at)) - changing:
+            mask[bit >> 3] |= 0x80 >> (bit & 7)
+        pattern = bytes(map(and_, head, mask, strict=False))
+        newest = _HeaderLayout(bytes(mask), pattern, qp_at)
+        self._layouts = [newest, *self._layouts[: self._max_layouts - 1]]
 
 
 class H264QpReader:
-    """Reads 26 + pic_init_qp_minus26 + slice_qp_delta.
+    """Reads the quantiser of H.264 slices: 26 + pic_init_qp_minus26 + slice_qp_delta.
 
     Args:
         sps: the SPS as a NAL unit.
@@ -152,17 +174,12 @@ class H264QpReader:
         self._cabac = picture.cabac
         self._init_qp = picture.init_qp
 
-    @property
-    def known_layouts(self) -> tuple[int, bytes]:
-        """The QP to which slices add theirs, and `SliceHeaderCache.packed`."""
-        return (self._init_qp, self._layouts.packed) if self._plain else (0, b"")
-
     def qp(self, head: bytes) -> int | None:
         """The QP of a slice, or None; `head` holds at least its first 40 bytes."""
         if self._plain:
             code = self._layouts.code(head)
             if code is not None:
-                return self._qp_of_code(code)
+                return self._init_qp + _signed(code)
             qp = self._read_common_header(head)
             if qp is not None:
                 return qp
@@ -173,9 +190,6 @@ class H264QpReader:
         except BitstreamError:
             return None
 
-    def _qp_of_code(self, code: int) -> int:
-        return self._init_qp + ((code + 1) >> 1 if code & 1 else -(code >> 1))
-
     def _read_common_header(self, head: bytes) -> int | None:
         """The QP of a common header; None if the full parser is needed.
 
@@ -185,7 +199,7 @@ class H264QpReader:
         try:
             first = head[0]
             # The 1 in front of the NAL unit's header preserves the leading zero bits.
-            bits = f"{int.from_bytes(plain[:64], 'big') | 1 << 8 * min(len(plain), 64):b}"
+            bits = format(int.from_bytes(b"\1" + plain[:64]), "b")
             find = bits.index
             pos = 2 * find("1", 9) - 8  # first_mb_in_slice
             end = 2 * find("1", pos) - pos + 1
@@ -218,14 +232,14 @@ class H264QpReader:
                 pos = 2 * find("1", pos) - pos + 1
             one = find("1", pos)
             end = 2 * one - pos + 1
-            if end > len(bits):
+            if end > len(bits) or one - pos > _MAX_CODE_ZEROS:
                 return None
             code = int(bits[one:end], 2) - 1
-        except ValueError, IndexError, KeyError:
+        except (ValueError, IndexError, KeyError):  # fmt: skip  # Cython needs the parentheses
             return None
-        values = ((frame_num - 1, self._frame_num_bits), (lsb - 1, self._lsb_bits))
-        self._layouts.learn(head, pos - 1, values)
-        return self._qp_of_code(code)
+        counters = ((frame_num - 1, self._frame_num_bits), (lsb - 1, self._lsb_bits))
+        self._layouts.learn(head, pos - 1, counters)
+        return self._init_qp + _signed(code)
 
     def _skip_references(self, bits: str, pos: int, kind: int) -> int:
         """Position after the reference lists and weights."""
@@ -259,7 +273,7 @@ class H264QpReader:
         if self._chroma:
             pos = 2 * find("1", pos) - pos + 1
         for _ in range(refs):
-            for values in (2, 4) if self._chroma else (2,):
+            for values in [2, 4] if self._chroma else [2]:
                 pos += 1
                 if bits[pos - 1] == "1":
                     for _ in range(values):
@@ -268,7 +282,7 @@ class H264QpReader:
 
 
 class H265QpReader:
-    """Reads 26 + init_qp_minus26 + slice_qp_delta.
+    """Reads the quantiser of H.265 slices: 26 + init_qp_minus26 + slice_qp_delta.
 
     Args:
         sps: the SPS as a NAL unit.
@@ -287,18 +301,13 @@ class H265QpReader:
         if picture.sps_id == context.sps_id:
             self._context, self._pps = context, picture
 
-    @property
-    def known_layouts(self) -> tuple[int, bytes]:
-        """The QP to which slices add theirs, and `SliceHeaderCache.packed`."""
-        return (self._pps.init_qp, self._layouts.packed) if self._pps is not None else (0, b"")
-
     def qp(self, head: bytes) -> int | None:
         """The QP of a slice, or None; `head` holds at least its first 64 bytes."""
         if self._context is None or self._pps is None:
             return None
         code = self._layouts.code(head)
         if code is not None:
-            return self._pps.init_qp + ((code + 1) >> 1 if code & 1 else -(code >> 1))
+            return self._pps.init_qp + _signed(code)
         try:
             header = parse_h265_slice(head, self._context, self._pps)
         except BitstreamError:

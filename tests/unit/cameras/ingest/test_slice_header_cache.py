@@ -2,7 +2,7 @@
 
 import pytest
 
-from kilocam.media.bitstream.slice_qp import SliceHeaderCache
+from kilocam.cameras.ingest.activity.slice_qp import SliceHeaderCache
 
 HEADER = b"\x41\x9a"
 CODE_5 = b"\x30"
@@ -28,4 +28,5 @@ def test_code_is_read_only_from_plain_bytes(taught: bytes, rest: bytes, code: in
 def test_header_with_emulation_prevention_is_not_learnt() -> None:
     cache = SliceHeaderCache(4)
     cache.learn(b"\x41\0\0\3\1" + CODE_5 + b"\xff" * 20, 32, ())
-    assert not cache.packed
+    assert cache.code(b"\x41\0\0\3\1" + CODE_5) is None
+    assert cache.code(b"\x41\0\0\0" + CODE_5) is None
