@@ -1,4 +1,4 @@
-"""Saved searches, and alerts for new events that match them.
+"""Stores saved searches and their matches, which the API calls alerts.
 
 Each read of alerts first searches the events that changed since the last read. So no alert is lost,
 and each event gives at most one alert for each search. Only pictures are checked in the background.
@@ -40,9 +40,9 @@ _SQL = load_event_queries("kilocam.alerts", "saved_searches.sql")
 MAX_SAVED_SEARCHES = 2000
 """Saved searches of a tenant, at most."""
 _BATCH = 1_000
-"""Changed events that are searched in one transaction."""
+"""Maximum number of changed events that are matched in one transaction."""
 _MAX_BATCHES = 10
-"""Transactions of one read; the next read continues."""
+"""Maximum number of transactions in which one read catches up; the next read continues."""
 _ZERO_ID = str(UUID(int=0))
 
 
@@ -70,12 +70,15 @@ class SavedSearchStore:
 
     @property
     def of_central(self) -> SavedSearchStore:
-        """A region's copies of the central server's searches. Each store shows only its own."""
+        """The store for a region's copies of the central server's searches."""
         return self._of_origin("central")
 
     @property
     def of_rules(self) -> SavedSearchStore:
-        """The searches that check pictures for notification rules, named by the rule's id."""
+        """The store for the hidden searches that run picture checks for notification rules.
+
+        Each is named by its rule's id.
+        """
         return self._of_origin("rule")
 
     def _of_origin(self, origin: Origin) -> SavedSearchStore:
@@ -120,7 +123,7 @@ class SavedSearchStore:
             await self.add(tenant, search)
 
     async def can_find(self, tenant: str, words: str) -> bool:
-        """Whether an event can have these words; full-text search ignores "no" and "out"."""
+        """Whether full-text search can find these words; it ignores some, such as "no"."""
         async with event_transaction(self._database, tenant) as transaction:
             return bool(await transaction.fetchval(_SQL["can_find"], words))
 
@@ -134,7 +137,7 @@ class SavedSearchStore:
         return tuple(each.search for each in watches.all if each.origin == self._origin)
 
     async def has_descriptions(self, tenant: str) -> bool:
-        """Whether some alerts wait for a model, so that they come while no event changes."""
+        """Whether a search of the tenant has a description, and so needs picture checks."""
         async with event_transaction(self._database, tenant) as transaction:
             return bool(await transaction.fetchval(_SQL["has_descriptions"], tenant))
 
@@ -170,7 +173,7 @@ class SavedSearchStore:
     async def alerts_and_references(
         self, tenant: str, after: int | None, *, limit: int
     ) -> tuple[tuple[Alert, ...], list[AlertReference], int]:
-        """The same, with the references to the alerts of regions."""
+        """Like `alerts`, but also return the references to matches that regions keep."""
         check_limit(limit)
         await self.catch_up(tenant)
         # Only custom plans use a partial index.
@@ -192,7 +195,7 @@ class SavedSearchStore:
             return await self._load_alerts(transaction, tenant, rows)
 
     async def add_references(self, tenant: str, alerts: Sequence[Alert]) -> None:
-        """Give each of a region's alerts a number here, once."""
+        """Store a reference to each of a region's matches, once, with a number of this server."""
         if rows := [(e.search, e.event_hash, e.event.camera, e.number) for e in alerts]:
             async with event_transaction(self._database, tenant) as transaction:
                 await transaction.execute(_SQL["place"], tenant)
@@ -272,7 +275,7 @@ class SavedSearchStore:
 
 
 async def _store_matches(transaction: Transaction, tenant: str, matches: Sequence[Match]) -> None:
-    """Store an alert or queue a check, once for each search and event."""
+    """Store each match, or queue its picture check; once for each search and event."""
     first = {(each.watch, each.event.id): each for each in reversed(matches)}
     plain = [each for each in reversed(first.values()) if not each.condition.description]
     if rows := [(e.watch.name, e.event.id, e.event.start_us, {**e.detail}) for e in plain]:

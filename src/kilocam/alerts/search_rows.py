@@ -15,9 +15,11 @@ from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.search.query_parser import labels_of_class
 
 Origin = Literal["local", "central", "rule"]
-"""A user of this server; the central server of this region; a rule with a description."""
+"""Who made a saved search: a user of this server, this region's central server, or a notification
+rule with a description."""
 _PREFIXES: dict[Origin, str] = {"local": "", "central": "\x1e", "rule": "\x1frule/"}
-"""They keep equal names of several origins apart. The database derives `origin` from them."""
+"""Prefixes of stored names, which keep equal names of different origins apart. The database derives
+`origin` from them."""
 _COLUMNS = TypeAdapter(SearchColumns)
 
 

@@ -25,7 +25,8 @@ from kilocam.events.types import Event
 CLIP_MARGIN_US = 2_000_000
 """A clip starts and ends with this margin around the event."""
 MAX_CLIP_US = 60_000_000
-"""For longer events, such as a parked car, the clip shows the time around the best picture."""
+"""Longest clip of an event. For a longer one, such as a parked car, the clip shows the time around
+the best picture."""
 _LAST_FOOTAGE_US = 15_000_000
 Box = Annotated[
     list[float],
@@ -239,14 +240,17 @@ def known_plates_out(event: Event) -> list[KnownPlateOut]:
 
 
 def describe_plate(event: Event) -> str:
-    """`AB 123 (Anna)`; empty without a plate. Titles lack it: cases store and share them."""
+    """An event's plate with its names, such as `AB 123 (Anna)`; empty without a plate.
+
+    Titles leave it out, because cases store and share them.
+    """
     names = ", ".join(dict.fromkeys(each.name or each.list_name for each in event.known_plates))
     is_near = any(each.key != plate_key(event.plate) for each in event.known_plates)
     return f"{event.plate} ({names}{'?' if is_near else ''})" if names else event.plate
 
 
 def event_title(event: Event, camera_name: str | None = None) -> str:
-    """`red car at gate`, `person in black and blue at gate`, `speech "stop" at gate`."""
+    """An event's title, such as `red car at gate` or `speech "stop" at gate`."""
     noun = translate_noun(event.label, event.label.replace("_", " "))
     if event.is_fault:
         what = f"{translate_term('fault', event.label)} ({event.text})"

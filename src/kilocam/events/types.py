@@ -28,12 +28,13 @@ _CURSOR = re.compile(r"(\d{1,18})-([0-9a-f]{32})")
 MAX_PAGE_SIZE = 500
 """Items of one page, at most."""
 HIDDEN_RESERVE = 100
-"""Extra events that are read because the caller may not see all; this takes no longer."""
+"""Number of extra events read for a page if the caller may not see all. Reading them takes no
+noticeable time."""
 
 
 @dataclass(frozen=True, slots=True)
 class EditingFilter[Item]:
-    """An `AccessFilter` that hides no item, so none are read in reserve for it."""
+    """An `AccessFilter` that only edits items and drops none, so no extra ones need to be read."""
 
     edit: AccessFilter[Item]
 
@@ -71,13 +72,16 @@ class ChangeCursor:
 
 
 def is_unknown_thing(label: str, event_id: str) -> bool:
-    """Whether an event is of an unknown thing. Other systems may use its label for their own."""
+    """Whether an event is of something that moved and that no model could name.
+
+    The label alone does not tell, because other systems may use it for their own events.
+    """
     return label == UNKNOWN and source_of_event(event_id) is EventSource.ANALYSIS
 
 
 @dataclass(frozen=True, slots=True)
 class Move:
-    """A time in which a vehicle, cycle or bag was on its way."""
+    """A time range in which a vehicle, cycle or bag was moving."""
 
     start_us: int
     end_us: int
@@ -85,13 +89,13 @@ class Move:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Event(EventAttributes):
-    """One tracked object, OCR text, utterance, detection of the camera, or fault."""
+    """A stored event: a tracked object, text, transcript, sound, state, detection or fault."""
 
     id: str
     camera: str
     label: str
     score: float
-    """Of the best picture."""
+    """The detector's confidence in the object, from 0 to 1."""
     start_us: int
     end_us: int
     best_us: int
@@ -105,18 +109,19 @@ class Event(EventAttributes):
     described_by: str
     """The model that wrote the caption."""
     still: bool
-    """The object was not moving when it was last seen; the fault still lasts."""
+    """For an object: it was not moving when it was last seen. For a fault: it still lasts."""
     zones: tuple[str, ...]
     """Names of the zones it was in, by the rules at the time it was last seen."""
     changed: ChangeCursor
     known_plates: tuple[KnownPlate, ...] = ()
-    """The entries of lists for its plate; `disclose_plate` adds them."""
+    """The entries of the tenant's plate lists that match its plate; `disclose_plate` adds them."""
     plate_match: PlateMatch | Literal[""] = ""
-    """How its plate matches, if it was found by that."""
+    """If the event was found by its plate: whether that matches exactly or nearly. Else empty."""
     name: str = ""
     """The name for `person_id`; it is added for callers who may see it."""
     moves: tuple[Move, ...] = ()
-    """Only of a thing that has both moved and stood."""
+    """The times in which it moved; only set for a vehicle, cycle or bag that has also stood
+    still."""
     whole: Move | None = None
     """Start and end of the stored event, if this is a copy with the times of one of its moves."""
 
@@ -127,28 +132,28 @@ class Event(EventAttributes):
 
     @property
     def source(self) -> EventSource:
-        """Who found it."""
+        """Who reported the event: analysis, the camera, a health check or another system."""
         return source_of_event(self.id)
 
     @property
     def is_fault(self) -> bool:
-        """It is about the camera, not about what the camera sees."""
+        """Whether the event is a fault of the camera, and not something that the camera saw."""
         return self.source is EventSource.HEALTH
 
     @property
     def is_unknown_thing(self) -> bool:
-        """Something moved, and no model could name it."""
+        """Whether something moved that no model could name."""
         return is_unknown_thing(self.label, self.id)
 
     @property
     def shows_object(self) -> bool:
-        """Its picture has an object that models can judge and compare."""
+        """Whether the event's picture has an object that models can judge and compare."""
         is_group = self.label in CAMERA_GROUPS and self.source is EventSource.ANALYSIS
         return is_group or self.label in KIND_OF
 
     @property
     def is_foreign_speech(self) -> bool:
-        """Somebody spoke in a language that is not transcribed, so it has no text."""
+        """Whether this is speech in a language that is not transcribed, so that it has no text."""
         return self.label == SPEECH and not self.text and self.source is EventSource.ANALYSIS
 
 
@@ -165,7 +170,10 @@ class WithdrawnEvent:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AttributeFilter:
-    """An event needs one value of each field that has some. Case does not matter."""
+    """Filters events by attributes. For each field that is not empty, one value must match.
+
+    Case does not matter.
+    """
 
     sounds: tuple[str, ...] = ()
     state_boxes: tuple[str, ...] = ()
@@ -188,7 +196,7 @@ class AttributeFilter:
         return {name: [e.lower() for e in values] for name, values in wanted.items() if values}
 
     def accepts(self, event: EventAttributes) -> bool:
-        """Whether an event fits."""
+        """Whether an event has one of the wanted values for each filtered attribute."""
         wanted = self.by_attribute().items()
         return all(getattr(event, name).lower() in values for name, values in wanted)
 
@@ -206,16 +214,17 @@ class EventFilter:
     """Events that were in any of these zones."""
     plates: PlateFilter | None = None
     attributes: AttributeFilter = AttributeFilter()
-    """Only lists of events compare them. With `plates` and `person_ids`, either is enough."""
+    """Filters by sound, state, face or person; only lists of events apply it. If both `plates` and
+    `person_ids` are set, an event needs to match only one of them."""
 
     def accepts_attributes(self, event: Event) -> bool:
-        """Whether an event of a list fits `attributes`, as far as its reader may see them."""
+        """Whether an event, as its reader may see it, matches `attributes` or the wanted plate."""
         by_plate = self.attributes.person_ids and self.plates and event.plate_match
         return bool(by_plate) or self.attributes.accepts(event)
 
     @property
     def times_us(self) -> tuple[int, int]:
-        """Start and end of a filter that has both."""
+        """`from_us` and `to_us`; call it only if both are set."""
         assert self.from_us is not None
         assert self.to_us is not None
         return self.from_us, self.to_us
@@ -253,22 +262,23 @@ class EmbeddingProgress:
     """The events that a search could not compare, because they have no embedding."""
 
     unchecked: int = 0
-    """They get one while the search is repeated."""
+    """Number of events without an embedding so far. They get one while the search is repeated."""
     is_whole: bool = True
-    """Whether all were counted; otherwise there may be more."""
+    """Whether `unchecked` counts all such events; otherwise there may be more."""
     without_picture: int = 0
-    """Further events, whose footage cannot be read."""
+    """Number of further events that can get no embedding, because their footage cannot be read."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PictureMatches:
-    """What a model that embeds pictures and texts says about a description."""
+    """The events whose pictures fit a description, by a model that embeds pictures and texts."""
 
     model: str
     from_us: int
-    """No earlier events were compared."""
+    """Only events from this time on were compared with the description."""
     judges: bool
-    """The model tells good matches from bad ones. Otherwise the nearest all count as good."""
+    """Whether the model can tell good matches from bad ones. Otherwise the nearest all count as
+    good."""
     good: tuple[SimilarEvent, ...] = ()
     closest: tuple[SimilarEvent, ...] = ()
     """The best of the bad matches."""
@@ -276,7 +286,8 @@ class PictureMatches:
     problem: str = ""
     """Why pictures are not compared; empty if they are."""
     decides: bool = False
-    """No text contains the words, so objects are results only if they are good matches."""
+    """Whether the pictures alone decide the results, because no text contains the question's
+    words."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -287,14 +298,15 @@ class SearchResult:
     words: tuple[str, ...] = ()
     """Words of the question, except classes, cameras and times."""
     phrases: tuple[Phrase, ...] = ()
-    """Every event found contains all of them."""
+    """The quoted phrases of the question. Every event found contains all of them."""
     wanted: EventFilter | None = None
     """The filter that was used, from the question and the caller. None: the two exclude each
     other."""
     names_time: bool = False
-    """The question contains a time."""
+    """Whether the question contains a time."""
     pictures: PictureMatches | None = None
-    """None: the question describes nothing, or there is no model for descriptions."""
+    """The matches by picture; None if the question describes nothing, or no model can compare
+    it."""
 
     @property
     def matched_words(self) -> frozenset[str]:
@@ -303,7 +315,7 @@ class SearchResult:
 
     @property
     def is_guess(self) -> bool:
-        """The question has only free words, and no event contains any of them."""
+        """Whether the results are a guess: no filter applies, and no event has a wanted word."""
         return bool(self.words) and not self.matched_words and self.wanted == EventFilter()
 
     @property
@@ -323,11 +335,11 @@ class CameraWindowCounts:
     last_look_us: int | None = None
     """Start of the newest analysed window."""
     stages: Mapping[str, StageCount] = field(default_factory=dict)
-    """Of the analysed windows."""
+    """The counts and costs of each analysis stage, summed over the analysed windows."""
 
     @property
     def offered(self) -> int:
-        """Analysed and skipped windows."""
+        """Number of all windows, analysed or skipped."""
         return self.looked + sum(self.skipped.values())
 
 
@@ -337,12 +349,12 @@ class ChangeKind(StrEnum):
     OPENED = "opened"
     EXTENDED = "extended"
     WITHDRAWN = "withdrawn"
-    """Repeated analysis of its only window did not find it."""
+    """The event no longer exists, for example because a repeated analysis did not find it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EventChange:
-    """The message published as `insights.<tenant>.<camera>`."""
+    """The outbox message for an event's change; it is published as `insights.<tenant>.<camera>`."""
 
     tenant: str
     camera: str
@@ -395,7 +407,7 @@ def decode_attributes(row: Row) -> dict[str, Any]:
 
 
 def count_reserve[Item](access_filter: AccessFilter[Item] | None) -> int:
-    """Return how many more events to read for a filter."""
+    """Return how many extra events to read, to make up for those that a filter will hide."""
     hides = access_filter is not None and not isinstance(access_filter, EditingFilter)
     return HIDDEN_RESERVE if hides else 0
 
@@ -408,7 +420,7 @@ def check_limit(limit: int) -> int:
 
 
 def invalid_cursor(text: str) -> InvalidEventRequest:
-    """The error for a cursor that no response had."""
+    """The error for a cursor that the server cannot have issued."""
     return InvalidEventRequest(
         f"cursor {text[:80]!r} is not valid: pass it unchanged from an earlier response"
     )

@@ -33,7 +33,7 @@ TABLE = [
     # Who may call it for `gate`; who for `yard`, if the request names a camera; the operations.
     ({"site"}, None, "tell_imports tell_read_events tell_states"),
     ({"site"}, None, "report_site tell_events tell_tagged_events tell_hours bring_footage"),
-    ({"site"}, None, "report_rotated_site tell_views tell_camera_ids"),
+    ({"site"}, None, "tell_views tell_camera_ids"),
     (set(), None, "list_api_servers drain_api_server resume_api_server"),
     (set(), None, "list_machines drain_machine resume_machine remove_machine"),
     (set(), None, "add_model add_detector remove_model"),

@@ -1,4 +1,4 @@
-"""What an alert for an absence reads: the events that fit, and the cameras that could not tell."""
+"""The evidence for an absence: matching events, and the cameras that may have missed one."""
 
 import time
 from collections.abc import Awaitable, Callable, Sequence
@@ -25,18 +25,21 @@ from kilocam.events.transactions import event_transaction
 _SQL = load_queries("kilocam.alerts.absence")
 
 MAX_UNSEEN_US = 15 * SECOND_US
-"""A visit fits into a longer time without analysis. A reconnect is shorter."""
+"""A camera counts as blind if it was not analysed for longer than this, as a visit could have been
+missed. A reconnect takes less."""
 HIDING_FAULTS = ("frozen", "black", "covered", "moved", "out_of_focus")
 _MAX_EVENTS = 500
 _REPORT_S = 40
-"""Lasting states and the progress in quiet sound are stored at least so often."""
+"""Analysis stores a lasting state, and its progress through silent audio, at least at this
+interval."""
 CheckPicture = Callable[[str, Event, str, float], Awaitable[bool | None]]
-"""See `PictureChecks.check_event`."""
+"""Asks a vision model whether an event's picture fits a description:
+`PictureChecks.check_event`."""
 
 
 @dataclass(frozen=True, slots=True)
 class Fit:
-    """An event, and the times at which it fitted."""
+    """An event that matches a condition apart from its absence, and the times at which it did."""
 
     event: Event
     times: Sequence[Span]
@@ -46,25 +49,28 @@ class Fit:
 
 @dataclass(frozen=True, slots=True)
 class FitPage:
-    """The newest fits of a time."""
+    """The newest matching events of a time range, and how far back the list is complete."""
 
     fits: Sequence[Fit]
     since_us: int
-    """Events that began before it may be missing; ask again up to this time."""
+    """Events that began before this time may be missing; ask again with it as the end."""
 
 
 class AbsenceEvidence(Protocol):
-    """Reads some cameras of a tenant, wherever their events are. Hours do not restrict."""
+    """Reads what decides an absence, from this server or a region.
+
+    It ignores a condition's hours.
+    """
 
     async def fits(
         self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int
     ) -> FitPage:
-        """The events that fit a condition apart from its absence."""
+        """The events in a time range that match a condition, apart from its absence."""
 
     async def blind_cameras(
         self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int
     ) -> Sequence[str]:
-        """Those at which such an event may have gone unnoticed."""
+        """The cameras at which a matching event may have gone unnoticed in a time range."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,7 +86,7 @@ class LocalEvidence:
     async def fits(
         self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int
     ) -> FitPage:
-        """See `AbsenceEvidence`."""
+        """The events in a time range that match a condition, apart from its absence."""
         condition = condition.model_copy(
             update={"absence": None, "hours": ALL_HOURS, "schedule": None}
         )
@@ -102,7 +108,10 @@ class LocalEvidence:
     async def _check_pictures(
         self, tenant: str, matches: Sequence[Match], description: str
     ) -> dict[str, bool | None]:
-        """The model's answers are stored, so the next call gets further in its time."""
+        """Ask the vision model about each match's picture, until the time limit is reached.
+
+        The answers are stored, so the next call gets further.
+        """
         verdicts, deadline_s = {}, time.monotonic() + MAX_CHECK_S
         for event in (each.event for each in matches if description):
             if self.check_picture and (left_s := deadline_s - time.monotonic()) > 0:
@@ -115,7 +124,7 @@ class LocalEvidence:
     async def blind_cameras(
         self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int
     ) -> list[str]:
-        """See `AbsenceEvidence`."""
+        """The cameras at which a matching event may have gone unnoticed in a time range."""
         blind: set[str] = set()
         for camera in cameras:  # one query for each: a day of a camera has 43,000 windows
             async with event_transaction(self.database, tenant) as transaction:
@@ -139,7 +148,10 @@ class LocalEvidence:
     async def _with_unclear_objects(
         self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int
     ) -> set[str]:
-        """Something that no model could name may have been it; so may an unread plate or face."""
+        """The cameras that saw something which may have matched, but was not identified.
+
+        That is an unknown thing, or a person or vehicle whose face or plate was not read.
+        """
         labels = {UNKNOWN, *(condition.wanted_classes if condition.asks_who else ())}
         labels.update(PLATE_LABELS if condition.plate or condition.plates else ())
         unclear = Condition(classes=tuple(sorted(labels)), zones=condition.zones)
@@ -150,7 +162,7 @@ class LocalEvidence:
     async def _without_ability(
         self, tenant: str, condition: Condition, cameras: Sequence[str], from_us: int, to_us: int
     ) -> set[str]:
-        """The cameras that did not watch for its sound, state or parcel all the time."""
+        """The cameras that did not always watch for the condition's sound, state or parcel."""
         abilities = await self.abilities.load(tenant)
         serving = [each for each in abilities if each.camera in cameras and each.serves(condition)]
         blind = {
@@ -177,7 +189,10 @@ class LocalEvidence:
 
 
 def _times_of(match: Match, visits: ZoneVisits) -> Sequence[Span]:
-    """A parked thing counts up to its last movement, and a hit at its moment."""
+    """The times at which a match prevents an absence.
+
+    A parked thing counts up to its last movement, and the hit of a drawn rule only at its moment.
+    """
     event, condition = match.event, match.condition
     if condition.rules:
         return [Span(start_us=match.at_us, end_us=match.at_us + 1)]

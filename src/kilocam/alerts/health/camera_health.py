@@ -37,13 +37,15 @@ from kilocam.fleet.watched_cameras import load_watched_cameras
 from kilocam.recording.playback import FootageTimeline
 
 _CHECK_S = 3.0, 7.0
-"""The interval varies, or each sample of a bit rate could miss the camera's key frame."""
+"""Shortest and longest pause between checks. It varies, or every sample of a bit rate could miss
+the camera's key frame."""
 _TURNED_AWAY_US = 300 * SECOND_US
 _SAVE_RATES_US = 300 * SECOND_US
 _LOOK_BACK_US = 300 * SECOND_US, 7 * 86_400 * SECOND_US
 _LOOK_AGAIN_US = 300 * SECOND_US
 _MANY_CAMERAS, _RECENT_US = 200, 2 * SECOND_US
-"""Of so many cameras, requests share the statuses until the recorders report again."""
+"""With more cameras than this, requests share one result for this time, until the recorders report
+again."""
 _log = logging.getLogger(__name__)
 
 ReadFootage = Callable[[CameraKey, int, int], Awaitable[FootageTimeline]]
@@ -55,7 +57,7 @@ class _Tenant:
     saved_us: int
     checks: dict[str, ConnectionCheck] = field(default_factory=dict)
     without_footage: dict[str, int] = field(default_factory=dict)
-    """When an offline camera's last footage was looked for in vain."""
+    """For each offline camera: when its last footage was searched for without success."""
 
 
 class CameraHealthMonitor:
@@ -115,7 +117,7 @@ class CameraHealthMonitor:
         return found
 
     def _note_outages(self, statuses: _Statuses) -> dict[CameraKey, int]:
-        """The time in the first report of each outage; each retry gives the report a new one."""
+        """Remember when each outage was first reported, as every retry resets the report's time."""
         self._noticed_us = {
             key: self._noticed_us.get(key, status.since_us)
             for key, status in statuses.items()
@@ -220,7 +222,7 @@ class CameraHealthMonitor:
             state.saved_us = now_us
 
     async def _from_last_footage(self, state: _Tenant, offline: FaultVerdict) -> list[FaultVerdict]:
-        """The verdict from the last second of footage on. Without footage there is no event."""
+        """Date an offline verdict from the camera's last footage; no verdict without footage."""
         key, now_us = offline.key, offline.at_us
         looked_us = state.without_footage.get(key.camera, 0)
         if looked_us >= offline.since_us and 0 <= now_us - looked_us < _LOOK_AGAIN_US:

@@ -1,4 +1,4 @@
-"""Runs the checks: for callers, and by itself, to notice when a problem begins."""
+"""Runs the Health checks on request, and at intervals to notice when a problem begins."""
 
 import asyncio
 import logging
@@ -44,13 +44,13 @@ class HealthOverview:
 
     @property
     def state(self) -> Literal["well", "problems", "unchecked"]:
-        """`well` only if every part in use was checked."""
+        """The overall state. It is `well` only if every part in use was checked."""
         is_partial = "unchecked" in self.areas.values()
         return "problems" if self.problems else "unchecked" if is_partial else "well"
 
     @property
     def count(self) -> int:
-        """A problem of the analysis counts once for all its cameras."""
+        """The number of problems. One of the analysis counts once for all its cameras."""
         return len({each.kind if each.area == "analysis" else each.key for each in self.problems})
 
 
@@ -87,7 +87,10 @@ class HealthService:
         self._checks.append(check)
 
     async def overview(self, caller: Caller) -> HealthOverview:
-        """The caller's part of the shared results. Details can contain the addresses of cameras."""
+        """The states and problems that the caller may see.
+
+        Details can contain cameras' addresses.
+        """
         user = caller.principal
         found: dict[str, list[HealthFinding]] = {
             each.area: [] for each in self._checks if each.audience.includes(user)

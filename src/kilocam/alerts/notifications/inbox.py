@@ -13,12 +13,13 @@ from kilocam.fleet import Principal, fetch_tenant_rows, tenant_transaction
 _SQL = load_queries("kilocam.alerts.notifications")
 
 _BATCH = 200
-"""Occurrences in one transaction, which locks their rules."""
+"""Maximum number of occurrences stored in one transaction, which locks their rules."""
 MAX_GROUP_US = 900_000_000
-"""Steady traffic gives a new message after this time."""
+"""A message collects occurrences for at most this time, so steady traffic gives a new one."""
 _MAX_SINGLE_FAULTS = 10
 _FLOOD_QUIET_US = 120_000_000
-"""More faults of one kind at once have one cause. They are one message, whatever the rule says."""
+"""More than `_MAX_SINGLE_FAULTS` faults of one kind at once have one cause. They are grouped over
+this time into one message, whatever the rule says."""
 
 
 RuleMatch = tuple[NotificationRule, Occurrence]
@@ -26,12 +27,13 @@ RuleMatch = tuple[NotificationRule, Occurrence]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Notification:
-    """The first occurrence of a group, and the state of its delivery."""
+    """A stored message for a user: the first occurrence of its group, and its delivery state."""
 
     id: int
     rule: str
     rule_name: str
-    """Not stored for a rule with `names`, as it may have one: it is read from the rule."""
+    """The title of the notification rule. It is not stored for a rule with `names`, because it may
+    contain a person's name; the sender reads it from the rule then."""
     kind: str
     camera: str
     label: str
@@ -43,15 +45,16 @@ class Notification:
     reached: Sequence[str] = ()
     problem: str = ""
     not_checked: bool = False
-    """No model has judged the picture of the alert. Such alerts form groups of their own."""
+    """Whether no model judged the picture in time. Such occurrences are not grouped with checked
+    ones."""
     region: str = ""
-    """The region that keeps its event. Then no `label` is stored."""
+    """The region that keeps the event; empty for a local one. For a region no `label` is stored."""
     detail: Mapping[str, str] = field(default_factory=dict)
-    """As in `Match`. Each form of it has its own groups."""
+    """Facts for the message, such as the drawn rule that was hit. Only equal ones are grouped."""
 
     @property
     def subject(self) -> str:
-        """Its label, or the word in place of one that only a region knows."""
+        """The notification's label, or a general word if only a region knows the label."""
         if self.label or not self.region:
             return self.label
         return "event" if self.kind == "search" else self.kind
@@ -64,7 +67,7 @@ class Inbox:
         self._database = database
 
     async def add(self, tenant: str, found: Sequence[RuleMatch], region: str = "") -> None:
-        """Count each occurrence once for its rule, in a recent notification or in a new one."""
+        """Store each occurrence once per rule: in a recent notification, or in a new one."""
         prefix = f"{region}/" if region else ""
         by_key = {(rule.id, prefix + each.key): (rule, each) for rule, each in found}
         keys = sorted(by_key, key=lambda key: (key[0], by_key[key][1].at_us, key[1]))
@@ -111,7 +114,7 @@ class Inbox:
             await transaction.execute_many(_SQL["add"], values)
 
     async def cancel(self, tenant: str, rule: str) -> None:
-        """End the attempts to send the notifications of a rule."""
+        """Stop all further attempts to send the notifications of a notification rule."""
         await self._run("cancel", tenant, rule)
 
     async def newest(

@@ -1,4 +1,4 @@
-"""Applies the rules of all users to new events, to alerts of saved searches, and to faults."""
+"""Applies all users' notification rules to new events, saved-search matches and faults."""
 
 import asyncio
 import logging
@@ -40,9 +40,10 @@ if TYPE_CHECKING:  # it loads the decoders, and the control process imports this
 
 _BATCH = 500
 MAX_AGE_US = 6 * HOUR_US
-"""Older events, such as those of a backfill, are no news."""
+"""Events older than this cause no notification, such as those that a back-fill finds."""
 _APPLY_S = 2
-"""Changed events wake the rules. Only a picture check that is late ends without one."""
+"""Notification rules are applied at least at this interval. Changed events trigger them at once;
+the interval is for picture checks that time out."""
 _APPLYING, _SENDING = "applying notification rules", "sending notifications"
 _Step = Callable[[str], Awaitable[None]]
 _log = logging.getLogger(__name__)
@@ -50,10 +51,11 @@ _log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NotificationService:
-    """Fills the inboxes, each with what its user may see.
+    """Applies notification rules, and fills each user's inbox with what that user may see.
 
-    Any number of API servers may run it. They then share a `health_lock`, and its holder looks for
-    faults: servers that see a camera differently would report and forget its fault in turns.
+    Any number of API servers may run it. They then share a `health_lock`, and only its holder
+    checks for problems. Otherwise servers that see a camera differently would report and clear its
+    fault in turns.
     """
 
     documents: DocumentStore
@@ -69,13 +71,14 @@ class NotificationService:
     cameras: CameraLookup
     abilities: AbilityReader
     language: str = ENGLISH
-    """Of rules that name none."""
+    """The language of the notification rules that name none."""
     health_lock: ExclusiveLock | None = None
     clock: Clock = field(default_factory=SystemClock)
     further_steps: dict[str, tuple[_Step, float]] = field(default_factory=dict)
-    """By name, with their pauses in seconds; `run` repeats them for each tenant."""
+    """Further work that `run` repeats for each tenant: by name, the function and its pause in
+    seconds."""
     _news: dict[tuple[str, str], asyncio.Event] = field(default_factory=dict, init=False)
-    """By tenant and step; ends the pause before the step."""
+    """By tenant and step name: setting one ends the step's pause, so that it runs at once."""
 
     async def run(self) -> None:
         """Work until cancelled. Each tenant has its own tasks, so that none holds up another."""
@@ -131,7 +134,7 @@ class NotificationService:
                 self.wake(tenant)
 
     def wake(self, tenant: str) -> None:
-        """Apply the rules of a tenant now, because it has a changed event or a new alert."""
+        """Apply a tenant's notification rules now: an event changed, or a search has a match."""
         if news := self._news.get((tenant, _APPLYING)):
             news.set()
 
@@ -143,7 +146,7 @@ class NotificationService:
         return user
 
     async def check_events(self, tenant: str) -> None:
-        """Apply the rules to everything since the last call."""
+        """Apply the notification rules to the events and search matches since the stored cursor."""
         while (rules := await self.rules.load(tenant)).all:
             cursor = await self.documents.get(tenant, RuleCursor, "cursor")
             events = await self.events.changes(
@@ -183,11 +186,11 @@ class NotificationService:
         return self.health_lock is None or self.health_lock.is_held
 
     async def check_health(self, tenant: str) -> None:
-        """Apply the rules to the present problems."""
+        """Apply the notification rules for `health` to the tenant's present problems."""
         await self.problems.check(tenant, self.clock.wall_us(), self.checks_health)
 
     async def apply(self, tenant: str, found: Sequence[Occurrence], region: str = "") -> None:
-        """Give faults and the alerts of saved searches to the rules for them."""
+        """Notify of faults and of saved-search matches, by the rules that wait for them."""
         if not found:
             return
         oldest_us = self.clock.wall_us() - MAX_AGE_US
@@ -208,7 +211,7 @@ class NotificationService:
         await self.deliver(tenant, matches, region)
 
     async def deliver_checked(self, tenant: str, alerts: Sequence[Alert], region: str = "") -> None:
-        """Notify of the alerts of the searches that check pictures for rules."""
+        """Notify of the matches that passed the picture check of a rule's description."""
         rules = (await self.rules.load(tenant)).by_name
         matches = [
             (rules[each.search].condition, replace(alert_occurrence(each), kind="event", search=""))
@@ -218,7 +221,10 @@ class NotificationService:
         await self.deliver(tenant, matches, region)
 
     async def deliver(self, tenant: str, matches: Iterable[RuleMatch], region: str = "") -> None:
-        """Notify of matches, as mode, pause and permissions allow; a repeat adds nothing."""
+        """Store notifications for matches, if mode, pause, mutes and permissions allow them.
+
+        Repeating the call adds nothing.
+        """
         oldest_us = self.clock.wall_us() - MAX_AGE_US
         if not (recent := [(rule, each) for rule, each in matches if each.at_us > oldest_us]):
             return
@@ -241,7 +247,10 @@ class NotificationService:
     async def select_visible(
         self, user: Principal, matches: Sequence[RuleMatch]
     ) -> list[RuleMatch]:
-        """The matches that a user may get messages of. Masks apply to these for every role."""
+        """The matches that a user may be notified of.
+
+        Masks apply here, whatever the user's role.
+        """
         # Two rules may have found one event: one by its plate, which is hidden, and one by class.
         events = {_view_key(each.event): each.event for _, each in matches if each.event}
         with for_outside(user.tenant):

@@ -180,7 +180,7 @@ class TenantHome:
         return await asyncio.to_thread(self._jpeg, CameraKey(self._tenant, camera), at_us, masks)
 
     async def set_away(self, *, away: bool) -> None:
-        """Switch the mode."""
+        """Switch the tenant's mode between home and away."""
         mode: Literal["home", "away"] = "away" if away else "home"
         await Presence.switch(self._fleet.documents, self._tenant, mode)
         self._audit("set_mode", f'mode="{mode}"')
@@ -193,7 +193,10 @@ class TenantHome:
         self._audit("mute_camera" if muted else "unmute_camera", f'id="{found.id}"')
 
     def _audit(self, action: str, detail: str) -> None:
-        """MQTT does not tell who sent a message, so the entry names output and broker."""
+        """Write an audit entry.
+
+        MQTT does not tell the sender, so it names the output and broker.
+        """
         name, broker = self._stream.name, urlsplit(self._stream.url).hostname or ""
         self._audit_log.add(
             AuditEntry(
@@ -219,7 +222,10 @@ class TenantHome:
 
     @cached_property
     def _footage(self) -> FootageCache:
-        """Imports late: only an output with pictures needs decoders and a detector in memory."""
+        """The reader of footage.
+
+        Imports come late, as only an output with pictures needs decoders.
+        """
         from kilocam.analysis import RedactionDetector, models_directory
         from kilocam.recording.playback.browser_transcoding import TranscoderPool
         from kilocam.recording.playback.footage_cache import FootageCache

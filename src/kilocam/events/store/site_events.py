@@ -40,7 +40,7 @@ _KIND_BY_CLASS = {
 }
 """The contribution kind by class; all other classes are detections."""
 MAX_IMPORTED_DAYS = 400
-"""Each day needs its partitions, so sites must not add any number of them."""
+"""Maximum number of days with imported footage, because each needs its own partitions."""
 _VERSION = "site"
 """Stands for the site's pipeline version, which is not known here."""
 
@@ -53,7 +53,7 @@ class SiteEvent(Contribution):
     opens: bool = True
     still: bool = False
     boxes: Sequence[TimedBox] = ()
-    """Includes the first, the last and the best."""
+    """Some positions of the object, including the first, the last and the best."""
     description: str = ""
     described_by: str = ""
 
@@ -221,7 +221,7 @@ async def hourly_window_counts(
 async def imported_window_counts(
     database: TenantDatabase, tenant: str, imported: ImportedRange
 ) -> tuple[HourlyWindowCount, ...]:
-    """The same for the hours of an imported range."""
+    """Hourly window counts within an imported range, for sending to the central server."""
     rows = await fetch_event_rows(
         database, _IMPORT_SQL["hours"], tenant, imported.camera, imported.start_us, imported.end_us
     )

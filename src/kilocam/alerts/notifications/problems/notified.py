@@ -1,4 +1,4 @@
-"""Remembers which problems each rule has told, in the same transaction as its notifications."""
+"""Remembers which problems each notification rule has reported, and stores the notifications."""
 
 from collections import defaultdict
 from collections.abc import Collection, Sequence
@@ -17,23 +17,24 @@ _SQL = load_queries("kilocam.alerts.notifications.problems")
 
 _MAX_SINGLE = 10
 _FLOOD_S = 120
-"""More problems of one kind within this time are one message, whatever the rule says."""
+"""If more than `_MAX_SINGLE` problems of one kind come within this time, they are one message,
+whatever the rule says."""
 
 
 class NotifiedProblem(BaseModel):
-    """The last message of a rule about a problem."""
+    """The last message that a notification rule has sent about a problem."""
 
     finding: HealthFinding
     at_us: int = 0
     is_over: bool = False
     returns: int = 0
-    """How often it has come back within an hour of its end."""
+    """How often the problem has come back within an hour of its end."""
     message: int = 0
     """The id of the notification of its start; 0 if an earlier release has sent that."""
 
 
 class NotifiedProblems:
-    """Those of one tenant, for the length of a transaction; `load` it first.
+    """The problems that a tenant's rules have reported, for one transaction; `load` it first.
 
     Attributes:
         by_rule: by the id of the rule, and by `key_of`.
@@ -46,7 +47,11 @@ class NotifiedProblems:
         self.has_news = False
 
     async def load(self, rules: Collection[str] | None = None, now_us: int = 0) -> None:
-        """Wait for other servers. With all `rules`, forget other rules and old ended problems."""
+        """Lock the tenant's reported problems against other servers, and load them.
+
+        If `rules` lists all rule ids, the problems of other rules and long-ended ones are deleted
+        first.
+        """
         await self._transaction.execute(_SQL["hold_problems"], self._tenant)
         if rules is not None:
             ended_us = now_us - HOUR_US
@@ -58,7 +63,7 @@ class NotifiedProblems:
             self.by_rule[row["rule"]][row["key"]] = notified
 
     def is_open(self, rule: NotificationRule, finding: HealthFinding) -> bool:
-        """Whether the rule has told its start, but not its end."""
+        """Whether the rule has reported the start of this problem, but not its end."""
         notified = self.by_rule[rule.id].get(key_of(finding))
         return notified is not None and not notified.is_over
 
@@ -68,9 +73,10 @@ class NotifiedProblems:
         findings: Sequence[HealthFinding],
         soon: Sequence[HealthFinding] = (),
     ) -> None:
-        """Tell those that are not open, and each event once. The problems `soon` may follow.
+        """Notify of the problems that the rule has not reported yet, and of each fault event once.
 
-        The `since_us` of a finding becomes the time of its notification.
+        `soon` are problems that may follow shortly; they count towards a flood. A finding's
+        `since_us` becomes the time of its notification.
         """
         uncounted = {""}
         if events := [each.event for each in findings if each.event]:
@@ -119,7 +125,10 @@ class NotifiedProblems:
                 await self._transaction.execute(_SQL["close"], self._tenant, closed, ended)
 
     async def _add(self, rule: NotificationRule, group: Sequence[NotifiedProblem]) -> None:
-        """An end is sent to the rule's receivers. In the inbox it only closes its start."""
+        """Store one notification.
+
+        An end goes to the receivers; in the inbox it closes its start.
+        """
         notified = group[0]
         found, is_over, at_us = notified.finding, notified.is_over, notified.at_us
         event = "" if is_over else found.event
@@ -146,7 +155,7 @@ class NotifiedProblems:
         self.has_news = True
 
     async def remember(self, rule: NotificationRule, news: dict[str, NotifiedProblem]) -> None:
-        """Store them without a notification."""
+        """Store the state of reported problems, without a notification."""
         self.by_rule[rule.id] |= news
         rows = {key: e.model_dump(mode="json", exclude_defaults=True) for key, e in news.items()}
         await self._transaction.execute(_SQL["remember"], self._tenant, rule.id, rows)

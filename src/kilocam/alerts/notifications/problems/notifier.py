@@ -17,31 +17,35 @@ from kilocam.fleet import DocumentStore, FleetUnavailable, Principal, tenant_tra
 from kilocam.fleet.accounts import UserDirectory
 
 _PATIENCE_US = OFFLINE_AFTER_US
-"""Shorter problems, and shorter pauses of one, are not worth a message."""
+"""A problem must last this time for a message, and be gone this time to count as over."""
 _GENERAL_PATIENCE_US = 2 * MINUTE_US
-"""For an alert that names no kind and no camera: a restart or an update heals within this time."""
+"""For a notification rule that names no kind and no camera, a problem must last this time. A
+restart or an update heals within it."""
 _URGENT = frozenset({"covered", "black", "frozen", "moved", "out_of_focus", "not_stored"})
-"""Somebody may be tampering with a camera, or footage is about to be lost."""
+"""Problems that every rule reports after the short wait: somebody may be tampering with a camera,
+or footage is about to be lost."""
 _FAILURE_GONE_US = 150 * SECOND_US
-"""A restarted process reports its failure again only after a minute of attempts."""
+"""A process's failure must be gone this time to count as over: after a restart, the process reports
+it again only after a minute of attempts."""
 _SPACE_GONE_US = 15 * MINUTE_US
-"""After a start, the forecast for the disks needs minutes until it warns again."""
+"""A lack of disk space must be gone this time to count as over: after a start, the forecast needs
+minutes until it warns again."""
 _MAX_GONE_US = 30 * MINUTE_US
 
 
 @dataclass(slots=True)
 class _TenantState:
-    """What this server has seen of a tenant. Another one that takes over only waits anew."""
+    """This server's timers for a tenant's problems. A server that takes over starts them anew."""
 
     since_us: int = 0
     gone_us: dict[tuple[str, str], int] = field(default_factory=dict)
-    """By rule and key: since when a problem that was told has not been found."""
+    """By rule id and problem key: since when a notified problem has no longer been found."""
     outage_us: tuple[int, int] = (0, 0)
     """The first and the last time at which the database did not answer."""
 
 
 class ProblemNotifier:
-    """Applies the rules for `health` to what Health shows their users.
+    """Notifies users of the problems that Health shows them, by their rules of trigger `health`.
 
     Attributes:
         read_report: gives the findings for a tenant; set it once the checks exist.
@@ -63,7 +67,7 @@ class ProblemNotifier:
         self.read_report: Callable[[str], Awaitable[HealthReport]]
 
     async def check(self, tenant: str, now_us: int, is_checker: Callable[[], bool]) -> None:
-        """Tell what has begun and ended; call it every few seconds on each API server."""
+        """Notify of problems that began or ended; call it every few seconds on each API server."""
         state = self._states[tenant]
         state.since_us = state.since_us or now_us
         first_us, last_us = state.outage_us
@@ -98,7 +102,7 @@ class ProblemNotifier:
             self._on_news(tenant)
 
     async def add_faults(self, tenant: str, found: Sequence[Occurrence]) -> None:
-        """Tell of urgent fault events at once: Health could miss a lens that is covered briefly."""
+        """Notify of urgent fault events at once: Health could miss a briefly covered lens."""
         faults = [
             HealthFinding(
                 kind=e.kind, area="cameras", camera=e.camera, event=e.event.id, since_us=e.at_us
@@ -172,7 +176,10 @@ class ProblemNotifier:
     def _wanted(
         self, rule: NotificationRule, user: Principal, findings: Sequence[HealthFinding]
     ) -> list[HealthFinding]:
-        """A rule for some cameras gets a problem without one only if it names its kind."""
+        """The findings that a notification rule asks for and its user may see.
+
+        A rule for certain cameras gets a problem without a camera only if it names that kind.
+        """
         faults = {*rule.faults, *(each for each in rule.classes if each in FAULT_LABELS)}
         kinds = {*rule.problems, *(kind for e in faults for kind in KINDS_OF_FAULTS.get(e, (e,)))}
         return [
@@ -185,13 +192,13 @@ class ProblemNotifier:
 
 
 def _is_urgent(rule: NotificationRule, finding: HealthFinding) -> bool:
-    """Who has chosen kinds or cameras wants to hear of short problems too."""
+    """Whether a problem gets the short wait: it is urgent, or the rule names kinds or cameras."""
     is_chosen = rule.problems or rule.faults or rule.classes or rule.cameras or rule.groups
     return bool(is_chosen) or finding.kind in _URGENT
 
 
 def _needed_pause_us(notified: NotifiedProblem) -> int:
-    """How long a problem must be gone. Each return makes that four times as long."""
+    """How long a problem must be gone to count as over; four times longer after each return."""
     usual_us = _FAILURE_GONE_US if notified.finding.is_failure else _PATIENCE_US
     if notified.finding.kind == "short_of_space":
         usual_us = _SPACE_GONE_US

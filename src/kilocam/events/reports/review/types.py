@@ -10,9 +10,10 @@ from kilocam.events.reports.story.facts import StoryFacts
 from kilocam.events.types import Event
 
 LEFT_OUT = (*FAULT_LABELS, TEXT)
-"""Faults are about cameras. OCR text may lie behind a mask, and a count would tell of it."""
+"""Labels that make no incidents. Faults concern the camera, not the scene. OCR text may lie behind
+a mask, and even its count would reveal it."""
 Position = tuple[int, str]
-"""Start and camera of an event. Incidents are in the order of their last events."""
+"""A place in the list of incidents: the start and the camera of an incident's last event."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -30,7 +31,8 @@ class Selection:
     changed_since: int = 0
     """A scan looks for incidents only around events that changed since this transaction."""
     labels: frozenset[str] = frozenset()
-    """Empty: all but unknown things, which must not ask for attention."""
+    """The wanted classes. Empty means all except unknown things, which should not ask for
+    attention."""
     zones: frozenset[str] = frozenset()
     only_unseen: bool = False
     neighbours: Mapping[str, frozenset[str]] = field(default_factory=dict)
@@ -65,7 +67,7 @@ class IncidentPart:
 
     @property
     def position(self) -> Position:
-        """Its place in a list."""
+        """Its place in the list of incidents, for sorting and for cursors."""
         return self.last_us, self.camera
 
     def includes(self, camera: str, start_us: int) -> bool:
@@ -80,7 +82,7 @@ class ClassTally:
     label: str
     event_count: int
     at_once: int
-    """The most events of one camera at one time."""
+    """The highest number of these events that one camera showed at the same time."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -88,18 +90,18 @@ class IncidentCard:
     """An incident with all that its card shows."""
 
     parts: tuple[IncidentPart, ...]
-    """In order of time."""
+    """The incident's parts at single cameras, in order of time."""
     classes: tuple[ClassTally, ...]
     zones: tuple[str, ...]
     pictures: tuple[Event, ...]
     """The best event of each camera, the best of all first."""
     seen_by: str
-    """An actor as in the audit log; empty if it is unseen."""
+    """Who marked the incident as seen, named as in the audit log; empty if it is unseen."""
     story: StoryFacts | None = None
 
 
 class CameraRange(NamedTuple):
-    """The events of a camera that began from one time until before another."""
+    """A camera and a time range: it selects the events that began in [`from_us`, `to_us`)."""
 
     camera: str
     from_us: int

@@ -45,32 +45,34 @@ _REASONS = {
 }
 _STAY_US, _STAY_AT_NIGHT_US = 30 * SECOND_US, 10 * SECOND_US
 _MIN_USUAL_EVENTS = 35
-"""In a week. Somebody who prowls each night stays below it."""
+"""With this number of events at this hour in a week, people count as usual there. Somebody who
+prowls each night stays below it."""
 _MIN_WATCHED_DAYS = 5
 _MIN_EARLIER_VISITS = 2
 _MAX_OTHER_NIGHTS = 4
-"""With more, it is the habit of somebody who lives or works there."""
+"""Visits on more other nights than this are no longer suspicious, but the habit of somebody who
+lives or works there."""
 _DOOR = re.compile(
     r"door|entr(?:ance|y|ada)|\bgate|porch|t(?:ü|ue?)r\b|eingang|\btor\b|puerta|port[oó]n",
     re.IGNORECASE,
 )
-"""No model finds doors, so the name of the camera or of a zone has to tell."""
+"""Matches words for a door in the name of a camera or zone, because no model detects doors."""
 
 
 @dataclass(frozen=True, slots=True)
 class Importance:
-    """The reasons of one event; those that lower it come last."""
+    """The reasons that make an event more or less important; those that lower it come last."""
 
     reasons: tuple[str, ...] = ()
 
     @property
     def points(self) -> int:
-        """The sum of its reasons, and at least 0."""
+        """The sum of the points of its reasons, and at least 0."""
         return max(0, sum(_REASONS[each][0] for each in self.reasons))
 
     @property
     def is_important(self) -> bool:
-        """Otherwise it is routine."""
+        """Whether the points reach `MIN_IMPORTANT`; otherwise the event is routine."""
         return self.points >= MIN_IMPORTANT
 
     def describe(self) -> list[str]:
@@ -79,7 +81,7 @@ class Importance:
 
 
 def judge_importance(event: Event, path: ObjectPath, zone: tzinfo) -> Importance:
-    """What lowers it is named only if something has raised it."""
+    """Judge an event. Reasons that lower its importance are given only if one has raised it."""
     found = {*_find_reasons(event, path, zone)}
     if all(_REASONS[each][0] < 0 for each in found):
         return Importance()
@@ -100,7 +102,7 @@ def list_candidates(facts: StoryFacts) -> list[Event]:
 
 
 def add_paths(facts: StoryFacts, paths: Mapping[str, ObjectPath]) -> StoryFacts:
-    """Complete some facts with the paths of their candidates."""
+    """Add to a story's facts the paths of its main event and of the other candidates."""
     found = {
         each.id: EventWithPath(each, cut_path(paths.get(each.id, NO_PATH), each))
         for each in list_candidates(facts)
@@ -115,7 +117,7 @@ def rank_event(event: Event, path: ObjectPath, zone: tzinfo) -> tuple[int, ...]:
 
 
 def rank_subject(event: Event) -> tuple[bool, ...]:
-    """A sort key for what a story is about."""
+    """A sort key for a story's subject: people first, then other sure, moving objects."""
     label = "" if is_parked_thing(event) else sure_label(event)
     is_object = bool(label) and event.shows_object
     return label != "person", not is_object, label != event.label, not event.shows_object
