@@ -36,6 +36,7 @@ def order(path: Path, text: str) -> object:
         return json.loads(sock.makefile().readline())
 
 
+@pytest.mark.needs("ffmpeg")
 def test_simulator_plays_until_a_signal_and_writes_its_ledger(folder: Path) -> None:
     environment = os.environ | {"KILOCAM_SIMULATE_PASSWORD": "secret"}
     with subprocess.Popen(
