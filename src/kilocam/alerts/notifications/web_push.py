@@ -31,7 +31,8 @@ GONE = "the device refuses push messages: turn them on there again"
 _TTL_S = 86_400
 _TIMEOUT_S = 15
 _TOKEN_S = 12 * 3600
-"""A token is used for half of this time. Apple wants no new one within an hour."""
+"""Lifetime of a VAPID token. It is reused for half of this time, as Apple wants no new one within
+an hour."""
 _MAX_TOKENS = 1000
 _MAX_REASON_BYTES = 4096
 
@@ -44,14 +45,15 @@ class PushDevice(Document):
 
     owner: str
     stamp: str
-    """That of the user: a new password ends push to a lost phone, as it ends its session."""
+    """The user's stamp when the device subscribed. A new password changes it, and so ends push to a
+    lost phone."""
     endpoint: str = Field(repr=False)
     p256dh: str
     auth: str = Field(repr=False)
 
 
 class PushSender:
-    """Sends messages. Its key (RFC 8292) is derived from the installation's session key."""
+    """Sends web push messages. Its VAPID key (RFC 8292) is derived from the session key."""
 
     def __init__(
         self, keyring: Keyring, settings: PushSettings, clock: Clock | None = None
@@ -62,9 +64,10 @@ class PushSender:
         self._settings = settings
         self._clock = clock or SystemClock()
         self._tokens = Cache[str, tuple[str, int]](_MAX_TOKENS)
-        """By origin, with the time of signing."""
+        """The VAPID token for each push service's origin, with the time at which it was signed."""
         self._not_before_us: dict[str, int] = {}
-        """By endpoint, after an answer with `Retry-After`."""
+        """For each endpoint that answered with `Retry-After`: the monotonic time of the next
+        attempt."""
         self._tls: ssl.SSLContext | None = None
 
     @property
@@ -100,7 +103,11 @@ class PushSender:
         return url, headers, made.encrypted
 
     def _authorization(self, url: str) -> str:
-        """The library's header is new each time, and its `aud` has no port (RFC 8292 section 2)."""
+        """The VAPID Authorization header for a push service, with a cached token.
+
+        The library's own header is new each time, and its `aud` lacks the port (RFC 8292 section
+        2).
+        """
         import jwt
 
         parts, now_s = urlsplit(url), self._clock.wall_us() // 1_000_000
@@ -114,7 +121,7 @@ class PushSender:
         return f"vapid t={token}, k={self.public_key}"
 
     def _check_host(self, url: str) -> str:
-        """Any user can name an endpoint, but must not reach the server's network through it."""
+        """Refuse an endpoint outside of `push.hosts`: users must not reach our network by it."""
         parts = urlsplit(url)
         host = parts.hostname or ""
         known = any(f".{host}".endswith(f".{each}") for each in self._settings.hosts)
@@ -127,7 +134,7 @@ class PushSender:
         return url
 
     def wait_s(self, device: PushDevice) -> float:
-        """How long the push service still wants no message for this device."""
+        """Seconds until the push service accepts a message for this device again; usually 0."""
         now_us = self._clock.monotonic_us()
         return (max(self._not_before_us.get(device.endpoint, now_us), now_us) - now_us) / 1e6
 

@@ -37,7 +37,7 @@ _MOST_BYTES = 1 << 20
 
 
 class WebhookOutput:
-    """Delivers to one address."""
+    """Delivers events to a webhook's URL."""
 
     max_batch = 100
     poll_s = 1.0
@@ -72,7 +72,7 @@ class WebhookOutput:
             await self._client.aclose()
 
     async def probe(self) -> str:
-        """Open a connection. A request could set off whatever the receiver does at an event."""
+        """Test the connection without a request, which could trigger the receiver's action."""
         parts = urlsplit(self._proxy or self._url)
         shown = f"the proxy of {self._shown}" if self._proxy else self._shown
         tls = create_client_context() if parts.scheme == "https" else None
@@ -88,7 +88,7 @@ class WebhookOutput:
         return f"{shown} accepts connections; no request was sent"
 
     async def idle(self) -> None:
-        """Webhooks need no keep-alive."""
+        """Do nothing, because webhooks need no keep-alive."""
 
     async def deliver(self, items: Sequence[OutgoingEvent], after: str) -> None:
         """Return once the receiver has answered all requests with 2xx."""
@@ -181,7 +181,10 @@ async def map_http_errors(receiver: str, answer_s: float) -> AsyncIterator[None]
 def open_client(
     answer_s: float = ANSWER_S, *, proxy: str = "", context: ssl.SSLContext | None = None
 ) -> httpx2.AsyncClient:
-    """Create an HTTP client; the caller closes it. Without a `context` that takes milliseconds."""
+    """Create an HTTP client, which the caller closes.
+
+    Pass `context` to save loading certificates.
+    """
     timeout = httpx2.Timeout(answer_s, connect=CONNECT_S)
     return open_async_client(context or create_client_context(), timeout, proxy=proxy)
 
