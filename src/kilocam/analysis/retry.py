@@ -6,6 +6,7 @@ import math
 import time
 from collections import Counter
 from collections.abc import Awaitable, Callable
+from contextvars import ContextVar
 from enum import Enum, auto
 from typing import Final
 
@@ -22,6 +23,11 @@ MAX_ATTEMPTS = 5
 """Attempts to store optional results, which are lost after that."""
 _PARTIAL_WAIT_S = 0.02
 """The wait if only one shard is away: the work of other tenants stands in the same queues."""
+_FOOTAGE_GRACE_EVERY_S = 60.0
+SLOW_S = 0.05
+"""An attempt that takes longer counts as a wait."""
+report_wait: ContextVar[Callable[[], None] | None] = ContextVar("report_wait", default=None)
+"""A task may set it to a function that `Retry` calls when the task begins to wait."""
 
 
 class AttemptOutcome(Enum):
@@ -48,30 +54,6 @@ async def read_footage(
         raise FootageError(f"camera {key}: footage cannot be read: {error}") from error
 
 
-class AwayRetry:
-    """Gives a machine that has just come back the time to answer.
-
-    Its windows may arrive through the queue a moment before its footage can be read. Analysis waits
-    at most once in `every_s`, so the backlog of a dead machine does not hold up other cameras.
-    """
-
-    def __init__(self, wait_s: float = 1.0, longest_s: float = 5.0, every_s: float = 60.0) -> None:
-        self._wait_s, self._longest_s, self._every_s = wait_s, longest_s, every_s
-        self._began_s = -math.inf
-
-    async def run[T](self, call: Callable[[], Awaitable[T]]) -> T:
-        """Call until the footage is there; raises the last `FootageAwayError` if it stays away."""
-        while True:
-            try:
-                return await call()
-            except FootageAwayError:
-                if time.monotonic() - self._began_s >= self._every_s:
-                    self._began_s = time.monotonic()
-                if time.monotonic() - self._began_s >= self._longest_s:
-                    raise
-            await asyncio.sleep(self._wait_s)
-
-
 class Retry:
     """Attempts calls, and waits after each failure (`RetryDelay`), for each operation by itself.
 
@@ -84,6 +66,7 @@ class Retry:
         self._timeout_s = timeout_s
         self._longest_s = longest_s
         self._delays: dict[str, RetryDelay] = {}
+        self._footage_away_since_s = -math.inf
         self.retries: Counter[str] = Counter()
         """Number of repeated calls, by operation."""
 
@@ -93,6 +76,8 @@ class Retry:
         Raises:
             ResultDeferred, ResultRejected: the storage works, but cannot take this result.
         """
+        on_wait = report_wait.get()
+        timer = asyncio.get_running_loop().call_later(SLOW_S, on_wait) if on_wait else None
         try:
             async with asyncio.timeout(self._timeout_s):
                 result = await call
@@ -101,6 +86,9 @@ class Retry:
         except TEMPORARY_ERRORS as error:
             await self.wait_after_failure(operation, error)
             return FAILED
+        finally:
+            if timer:
+                timer.cancel()
         if delay := self._delays.pop(operation, None):
             delay.succeeded()
         return result
@@ -126,9 +114,32 @@ class Retry:
             if not isinstance(result, AttemptOutcome):
                 return result
 
+    async def attempt_while_footage_is_away[T](
+        self, call: Callable[[], Awaitable[T]], *, every_s: float = 1.0, grace_s: float = 5.0
+    ) -> T:
+        """Give a machine that has just come back `grace_s` to serve its footage.
+
+        Its windows may arrive through the queue a moment earlier. This time is given once a minute,
+        so the backlog of a dead machine does not hold up other cameras.
+
+        Raises:
+            FootageAwayError: the footage stays away.
+        """
+        while True:
+            try:
+                return await call()
+            except FootageAwayError:
+                if time.monotonic() - self._footage_away_since_s >= _FOOTAGE_GRACE_EVERY_S:
+                    self._footage_away_since_s = time.monotonic()
+                if time.monotonic() - self._footage_away_since_s >= grace_s:
+                    raise
+            await asyncio.sleep(every_s)
+
     async def wait_after_failure(self, operation: str, error: Exception) -> None:
         """Count and log a failure, then wait."""
         self.retries[operation] += 1
+        if on_wait := report_wait.get():
+            on_wait()
         if is_partial_outage(error):
             await asyncio.sleep(_PARTIAL_WAIT_S)
             return

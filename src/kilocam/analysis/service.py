@@ -28,7 +28,7 @@ from kilocam.analysis.interfaces import (
 from kilocam.analysis.options import AnalysisOptions
 from kilocam.analysis.partition_reader import PartitionReader
 from kilocam.analysis.result_writer import LeasedPartition, ResultWriter
-from kilocam.analysis.retry import AwayRetry, Retry
+from kilocam.analysis.retry import Retry
 from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import (
     ActivityBaseline,
@@ -135,7 +135,6 @@ class AnalysisService:
         """Since the load was last measured."""
         self._storing_count = 0
         self._backlog, self._backlog_counted_us = (0, 0), 0
-        self._away_retry = AwayRetry()
         self._wake = asyncio.Event()
         """Set when a window may have become due, or an analysis has ended."""
         self._settled = asyncio.Event()
@@ -342,7 +341,9 @@ class AnalysisService:
         try:
             while True:
                 try:
-                    analysis = self._away_retry.run(lambda: self._runner.analyse(job))
+                    analysis = self._retry.attempt_while_footage_is_away(
+                        lambda: self._runner.analyse(job)
+                    )
                     return await traced_analysis(job, analysis)
                 except WorkerStartError as error:  # the window is not the cause, so it waits
                     if self._partitions.get(job.partition) is not lease:

@@ -16,14 +16,21 @@ _FIRST_OPEN_US = 500_000
 _LONGEST_OPEN_US = 5_000_000
 
 
-def backoff(failures: int, first: float, longest: float, rng: random.Random | None = None) -> float:
+def backoff(
+    failures: int,
+    first: float,
+    longest: float,
+    rng: random.Random | None = None,
+    *,
+    jitter: float = 0.5,
+) -> float:
     """The wait after the last of `failures` failures in a row.
 
-    It doubles from `first` up to `longest`. A random part of up to a half is subtracted, which
+    It doubles from `first` up to `longest`. A random share of up to `jitter` is subtracted, which
     keeps clients apart that lost the same server at the same moment.
     """
     full = min(longest, first * 2.0 ** min(failures - 1, 30))
-    return full * (rng or random).uniform(0.5, 1)
+    return full * (rng or random).uniform(1 - jitter, 1)
 
 
 class RetryDelay:

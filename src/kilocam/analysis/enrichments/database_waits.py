@@ -2,18 +2,13 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from contextvars import ContextVar
-from typing import override
 
-from kilocam.analysis.retry import AttemptOutcome, Retry
+from kilocam.analysis.retry import report_wait
 
-SLOW_S = 0.05
-"""A call of the database that takes longer no longer holds up other tenants."""
 MAX_RUNNING = 32
 """Requests of one enrichment. Each may hold footage, and wait for a connection."""
 AWAY_S = 1.0
 """The pause of a tenant whose database has failed."""
-_report_wait: ContextVar[Callable[[], None]] = ContextVar("report_wait", default=lambda: None)
 
 
 class TenantTurns:
@@ -33,7 +28,7 @@ class TenantTurns:
         may_go_on = asyncio.Event()
 
         async def run_call() -> None:
-            _report_wait.set(may_go_on.set)
+            report_wait.set(may_go_on.set)
             try:
                 was_away = await call()
             finally:
@@ -47,20 +42,3 @@ class TenantTurns:
         self.busy.add(tenant)
         self._tasks.create_task(run_call())
         await may_go_on.wait()
-
-
-class ReportingRetry(Retry):
-    """Tells `TenantTurns` of a slow call, and of the pause after a failed one."""
-
-    @override
-    async def attempt[T](self, operation: str, call: Awaitable[T]) -> T | AttemptOutcome:
-        timer = asyncio.get_running_loop().call_later(SLOW_S, _report_wait.get())
-        try:
-            return await super().attempt(operation, call)
-        finally:
-            timer.cancel()
-
-    @override
-    async def wait_after_failure(self, operation: str, error: Exception) -> None:
-        _report_wait.get()()
-        await super().wait_after_failure(operation, error)

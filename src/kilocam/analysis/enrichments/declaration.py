@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol
 
-from kilocam.analysis.enrichments.database_waits import ReportingRetry, TenantTurns
+from kilocam.analysis.enrichments.database_waits import TenantTurns
 from kilocam.analysis.enrichments.work_queue import CameraRequest, WorkQueue
 from kilocam.analysis.errors import FootageError
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
@@ -86,7 +86,7 @@ class EnrichmentService[RequestT: CameraRequest](ABC):
     """To be set when there is a new request."""
     turns: TenantTurns | None = field(init=False, default=None)
     """Those of live footage."""
-    _retry: Retry = field(init=False, default_factory=lambda: ReportingRetry(TIMEOUT_S))
+    _retry: Retry = field(init=False, default_factory=lambda: Retry(TIMEOUT_S))
 
     def is_ready(self, key: CameraKey) -> bool:
         """Whether a request of a camera may be taken: none of its tenant waits for the database."""

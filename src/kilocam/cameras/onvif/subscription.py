@@ -8,7 +8,7 @@ import asyncio
 import contextlib
 import time
 from collections.abc import AsyncIterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Self
 from xml.etree.ElementTree import Element
@@ -23,6 +23,7 @@ from kilocam.cameras.onvif.errors import (
     OnvifUnreachableError,
 )
 from kilocam.cameras.onvif.xml_values import find_all, find_one, read_text
+from kilocam.core.retry import backoff
 
 LIFETIME_S = 60
 """Of a new subscription: cameras have few, and one whose answer is lost stays until it ends."""
@@ -36,6 +37,7 @@ _MIN_AGE_S, _MAX_AGE_S = 2, 60
 _UNSUBSCRIBE_S = 1.0
 _HELD_S = 5.0
 """A camera that hangs up after holding a request for this long had nothing to report."""
+_FIRST_WAIT_S = 0.5
 _QUICK_TRY_COUNT = 2
 _MAX_LIFETIME_S = 600
 """Asked for when renewing. For so long, a camera collects the detections of an outage."""
@@ -44,28 +46,16 @@ STATES_EVERY_S = 15.0
 _MAX_DETECTOR_COUNT = 1024
 
 
-@dataclass(eq=False)
-class SubscriptionBackoff:
-    """Spaces out the subscriptions of a camera while they fail. Times are monotonic.
+def next_subscription_s(failures: int, began_s: float, held_until_s: float) -> float:
+    """The earliest time for a camera's next subscription. All times are monotonic.
 
-    Attributes:
-        failures: subscriptions in a row that did not work.
-        next_s: the earliest time for the next one.
+    Args:
+        failures: subscriptions in a row that have ended without working.
+        began_s: the start of the last one.
+        held_until_s: the camera may keep the place of the last one until then.
     """
-
-    failures: int = 0
-    next_s: float = 0.0
-
-    def succeeded(self) -> None:
-        """The present subscription works."""
-        self.failures = 0
-
-    def note_end(self, began_s: float, held_until_s: float) -> None:
-        """A subscription is over; the camera may keep its place until `held_until_s`."""
-        self.failures += 1
-        self.next_s = began_s + min(LIFETIME_S, 2.0 ** min(self.failures - 2, 10))
-        if self.failures > _QUICK_TRY_COUNT:
-            self.next_s = max(self.next_s, held_until_s)
+    next_s = began_s + backoff(failures, _FIRST_WAIT_S, LIFETIME_S, jitter=0)
+    return max(next_s, held_until_s) if failures > _QUICK_TRY_COUNT else next_s
 
 
 class PullPoint:

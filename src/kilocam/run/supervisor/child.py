@@ -4,12 +4,11 @@ import asyncio
 import json
 import logging
 import os
-import random
 import signal
 import sys
 import time
 from collections import deque
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -26,7 +25,7 @@ from kilocam.core.tasks import RESTART_SHOWN_S, TASK_RESTARTED, supervise
 from kilocam.run.supervisor import exec_wrapper
 from kilocam.run.supervisor.child_spec import (
     FAILURES_AFTER_SERVING,
-    Backoff,
+    GOOD_RUN_S,
     ChildSpec,
     ChildState,
     ChildStatus,
@@ -53,13 +52,17 @@ class SupervisedChild:
     """One child over all its restarts."""
 
     def __init__(
-        self, spec: ChildSpec, run_dir: Path, backoff: Backoff, kill_now: asyncio.Event
+        self,
+        spec: ChildSpec,
+        run_dir: Path,
+        restart_wait: Callable[[int], float],
+        kill_now: asyncio.Event,
     ) -> None:
         self.spec = spec
         self.begun = False
         self._ended = asyncio.Event()
         self._run_dir = run_dir
-        self._backoff = backoff
+        self._restart_wait = restart_wait
         self._kill_now = kill_now
         self._stop = asyncio.Event()
         self._liveness = Liveness()
@@ -155,11 +158,11 @@ class SupervisedChild:
             self._ended.set()
 
     async def _wait_before_next(self, reason: str, ran_s: float) -> None:
-        good = ran_s >= self._backoff.good_run_s
+        good = ran_s >= GOOD_RUN_S
         # A recorder that was ready and is killed again and again must restart within a second.
         most = FAILURES_AFTER_SERVING if self._liveness.served else self._failures + 1
         self._failures = 1 if good else min(self._failures + 1, most)
-        delay = self._backoff.delay(self._failures, random.random())  # noqa: S311 - jitter
+        delay = self._restart_wait(self._failures)
         self._reason = reason
         self._ends.append((time.monotonic(), now_us()))
         for each in self._liveness.failures:

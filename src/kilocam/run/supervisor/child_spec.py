@@ -8,6 +8,7 @@ from pathlib import Path
 
 from kilocam.core import KilocamError
 from kilocam.core.failures import FailureReport
+from kilocam.core.retry import backoff
 
 
 class NotServing(KilocamError):
@@ -121,27 +122,13 @@ ChildSpec = RoleChild | EngineChild
 
 FAILURES_AFTER_SERVING = 2
 """Limit for the failures that count if a child was ready before it failed: its wait stays short."""
+GOOD_RUN_S = 60.0
+"""A child that has run for this time starts again at once."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Backoff:
-    """Waiting times before restarts.
-
-    A child that ran for `good_run_s` is restarted at once, and one that was ready at some time
-    soon. Else the n-th wait is `first_s` x 2^(n-1), at most `most_s`. It is shortened by a random
-    part of up to half, so that many children do not restart at the same moment.
-    """
-
-    first_s: float = 0.5
-    most_s: float = 30.0
-    good_run_s: float = 60.0
-
-    def delay(self, failures: int, random: float) -> float:
-        """Seconds to wait after `failures` failures in a row; `random` is in [0, 1)."""
-        if failures <= 1:
-            return 0.0
-        full = min(self.most_s, self.first_s * 2.0 ** min(failures - 2, 32))
-        return full * (0.5 + random / 2)
+def restart_wait_s(failures: int, first_s: float = 0.5, longest_s: float = 30.0) -> float:
+    """The wait before a child starts again after `failures` failures in a row; none after one."""
+    return backoff(failures - 1, first_s, longest_s) if failures > 1 else 0.0
 
 
 class ChildState(StrEnum):

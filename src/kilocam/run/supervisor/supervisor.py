@@ -20,11 +20,11 @@ from kilocam.core.machine.demand import ProcessDemand
 from kilocam.core.tasks import Work, supervise
 from kilocam.run.supervisor.child import SupervisedChild
 from kilocam.run.supervisor.child_spec import (
-    Backoff,
     ChildScaling,
     ChildSpec,
     ChildStatus,
     RoleChild,
+    restart_wait_s,
 )
 from kilocam.run.supervisor.status import DataLock, write_status
 
@@ -45,7 +45,7 @@ class Supervisor:
         stages: Sequence[Sequence[ChildSpec]],
         run_dir: Path,
         *,
-        backoff: Backoff | None = None,
+        restart_wait: Callable[[int], float] = restart_wait_s,
         lock: DataLock | None = None,
     ) -> None:
         """Prepare the stages without starting a process.
@@ -53,14 +53,14 @@ class Supervisor:
         Args:
             stages: Children in the order of their start.
             run_dir: `DATA/run`.
-            backoff: Waiting times before restarts.
+            restart_wait: Gives the seconds before a restart, for a number of failures in a row.
             lock: Lock of the data directory if the caller holds it; else `run` takes it.
         """
         self._run_dir = run_dir
         self._lock = lock
         self._kill_now = asyncio.Event()
         self._stopping = asyncio.Event()
-        self._backoff = backoff or Backoff()
+        self._restart_wait = restart_wait
         self._tasks = asyncio.TaskGroup()
         self._demands: list[list[asyncio.Task[None]]] = [[] for _ in stages]
         self._booted, self._status_due = asyncio.Event(), asyncio.Event()
@@ -73,7 +73,7 @@ class Supervisor:
             raise ValueError(f"child names must be unique: {names}")
 
     def _new_child(self, spec: ChildSpec) -> SupervisedChild:
-        child = SupervisedChild(spec, self._run_dir, self._backoff, self._kill_now)
+        child = SupervisedChild(spec, self._run_dir, self._restart_wait, self._kill_now)
         if isinstance(spec, RoleChild) and (spec.is_needed or spec.scaling):
             self._unlisted.add(child)
         return child

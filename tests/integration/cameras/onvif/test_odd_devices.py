@@ -10,7 +10,7 @@ import pytest
 from kilocam.cameras.ingest import ConnectFailed
 from kilocam.cameras.onvif import OnvifDevice, OnvifLoginError, read_profiles
 from kilocam.cameras.onvif.http_post import HttpPoster
-from kilocam.cameras.onvif.subscription import LIFETIME_S, PullPoint, SubscriptionBackoff
+from kilocam.cameras.onvif.subscription import LIFETIME_S, PullPoint, next_subscription_s
 from kilocam.cameras.setup.stream_finder import StreamFinder, open_player
 from kilocam.cameras.simulate.onvif import DeviceProfile, SimulatedDevice
 
@@ -62,10 +62,10 @@ async def test_subscription_works_and_is_freed(rewrite, closed_port, pattern, re
 
 def test_failing_subscriptions_become_rare_and_do_not_pile_up():
     for held_s, most in ((0, 16), (LIFETIME_S, 12)):
-        backoff, starts = SubscriptionBackoff(), []
-        while (now_s := backoff.next_s) < 500:
+        now_s, starts = 0.0, []
+        while now_s < 500:
             starts.append(now_s)
-            backoff.note_end(now_s, now_s + held_s)
+            now_s = next_subscription_s(len(starts), now_s, now_s + held_s)
         assert starts[1] <= 1
         assert len(starts) <= most
     assert starts[3] >= starts[2] + LIFETIME_S

@@ -10,6 +10,7 @@ import time
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -20,7 +21,6 @@ from kilocam.core.data_dir import DataDir
 from kilocam.core.files import write_atomic
 from kilocam.core.machine.process_progress import descendants
 from kilocam.run.supervisor.child_spec import (
-    Backoff,
     ChildScaling,
     ChildSpec,
     ChildState,
@@ -29,6 +29,7 @@ from kilocam.run.supervisor.child_spec import (
     Command,
     EngineChild,
     RoleChild,
+    restart_wait_s,
 )
 from kilocam.run.supervisor.status import DataLock, read_failures
 from kilocam.run.supervisor.supervisor import Supervisor
@@ -78,9 +79,9 @@ def engine(
 
 @asynccontextmanager
 async def running(
-    run_dir: Path, *stages: list[ChildSpec], backoff: Backoff | None = None
+    run_dir: Path, *stages: list[ChildSpec], restart_wait=restart_wait_s
 ) -> AsyncIterator[Supervisor]:
-    supervisor = Supervisor(stages, run_dir, backoff=backoff)
+    supervisor = Supervisor(stages, run_dir, restart_wait=restart_wait)
     task = asyncio.create_task(supervisor.run())
     try:
         async with asyncio.timeout(60):
@@ -150,8 +151,10 @@ async def test_child_that_was_ready_restarts_quickly_after_each_kill(
     run_dir: Path, journal: Path
 ) -> None:
     # Waits that double each time would take longer than `running` gives.
-    backoff = Backoff(first_s=0.02, most_s=3600)
-    async with running(run_dir, [role("a", "steady", journal)], backoff=backoff) as supervisor:
+    restart_wait = partial(restart_wait_s, first_s=0.02, longest_s=3600)
+    async with running(
+        run_dir, [role("a", "steady", journal)], restart_wait=restart_wait
+    ) as supervisor:
         for kills in range(14):
             await until(lambda: child(supervisor, "a").restarts == kills)  # noqa: B023
             assert await supervisor.wait_ready()
@@ -226,13 +229,13 @@ async def test_server_is_given_up_only_when_its_start_makes_no_progress(run_dir:
 async def test_child_that_fails_at_once_is_restarted_with_growing_waits(
     run_dir: Path, journal: Path
 ) -> None:
-    backoff = Backoff(first_s=0.05, most_s=0.2)
+    restart_wait = partial(restart_wait_s, first_s=0.05, longest_s=0.2)
     children: list[ChildSpec] = [
         role("a", "gives_up", journal),
         role("b", "wrongly_set", journal),
         role("c", "has_a_bug", journal),
     ]
-    async with running(run_dir, children, backoff=backoff) as supervisor:
+    async with running(run_dir, children, restart_wait=restart_wait) as supervisor:
         await until(lambda: all(status.restarts >= 3 for status in supervisor.status()))
         for name, status, words in (
             ("a", 1, "disk /mnt/a is not mounted; mount it"),

@@ -1,31 +1,9 @@
-from hypothesis import given, settings
-from hypothesis import strategies as st
-
-from kilocam.run.supervisor.child_spec import Backoff
+from kilocam.run.supervisor.child_spec import restart_wait_s
 
 
-def test_first_restart_is_immediate_and_later_waits_grow() -> None:
-    backoff = Backoff(first_s=0.5, most_s=30.0)
-    assert [backoff.delay(n, 1.0) for n in range(1, 10)] == [
-        0.0,
-        0.5,
-        1.0,
-        2.0,
-        4.0,
-        8.0,
-        16.0,
-        30.0,
-        30.0,
-    ]
-
-
-@settings(max_examples=50)
-@given(
-    failures=st.integers(0, 10_000),
-    random=st.floats(0, 1, exclude_max=True),
-)
-def test_delay_has_jitter_and_a_limit(failures: int, random: float) -> None:
-    backoff = Backoff()
-    full = backoff.delay(failures, 1.0)
-    assert full <= backoff.most_s
-    assert full / 2 <= backoff.delay(failures, random) <= full
+def test_first_restart_is_immediate_and_later_waits_grow_with_jitter_to_a_limit() -> None:
+    full_s = {0: 0, 1: 0, 2: 0.5, 3: 1, 4: 2, 5: 4, 6: 8, 7: 16, 8: 30, 9: 30, 10_000: 30}
+    for failures, full in full_s.items():
+        waits = {restart_wait_s(failures) for _ in range(50)}
+        assert full / 2 <= min(waits) <= max(waits) <= full
+        assert len(waits) > 1 or not full

@@ -28,7 +28,7 @@ from kilocam.cameras.onvif.channel_filter import ChannelFilter
 from kilocam.cameras.onvif.detection_joiner import DetectionJoiner
 from kilocam.cameras.onvif.service.event_writer import CameraEventWriter
 from kilocam.cameras.onvif.service.saved_subscriptions import SavedSubscriptions
-from kilocam.cameras.onvif.subscription import PullPoint, SubscriptionBackoff
+from kilocam.cameras.onvif.subscription import PullPoint, next_subscription_s
 from kilocam.cameras.types.card_fills import CardReport
 from kilocam.cameras.types.device_reports import DeviceReport
 from kilocam.core import CameraKey, Clock, KilocamError, RetryDelay
@@ -73,7 +73,8 @@ class OnvifCamera:
         self._connected = asyncio.Event()
         self._was_refused = False
         self._joiner = DetectionJoiner(assigned.key)
-        self._backoff = SubscriptionBackoff()
+        self._failed_subscription_count = 0
+        self._next_subscription_s = 0.0
         self._retry = RetryDelay(
             _log, f"camera {assigned.key}: ONVIF", first_s=0.5, longest_s=10, is_reported=False
         )
@@ -137,7 +138,7 @@ class OnvifCamera:
         self._connected.set()
         self._update(
             is_connected=True,
-            problem=self._report.problem if self._backoff.failures else "",
+            problem=self._report.problem if self._failed_subscription_count else "",
             manufacturer=information.manufacturer,
             model=information.model,
             firmware=information.firmware,
@@ -182,7 +183,7 @@ class OnvifCamera:
                 await self._retry.wait(error)
 
     async def _subscribe(self, device: OnvifDevice, channels: ChannelFilter) -> None:
-        await asyncio.sleep(max(0, self._backoff.next_s - time.monotonic()))
+        await asyncio.sleep(max(0, self._next_subscription_s - time.monotonic()))
         await self._fetch_backlog(device, channels)
         subscription, began_s = PullPoint(device), time.monotonic()
         try:
@@ -199,7 +200,10 @@ class OnvifCamera:
                 finally:  # before the wait for the end of the subscription
                     self._lose_subscription()
         finally:
-            self._backoff.note_end(began_s, subscription.held_until_s)
+            self._failed_subscription_count += 1
+            self._next_subscription_s = next_subscription_s(
+                self._failed_subscription_count, began_s, subscription.held_until_s
+            )
 
     async def _fetch_backlog(self, device: OnvifDevice, channels: ChannelFilter) -> None:
         """Store what the camera has detected since its last subscription was interrupted."""
@@ -213,7 +217,7 @@ class OnvifCamera:
 
     async def _pull(self, subscription: PullPoint, channels: ChannelFilter) -> None:
         joiner, answer_count = self._joiner, 0
-        if not self._backoff.failures:  # after a failure, only an answer shows that it works
+        if not self._failed_subscription_count:  # else only an answer shows that it works
             self._update(is_subscribed=True, problem="")
         while True:
             joiner.add(channels.select(await subscription.pull()), self.services.clock.wall_us())
@@ -226,7 +230,7 @@ class OnvifCamera:
                 url = self.assigned.options.onvif_url
                 await self.services.subscriptions.save(self.assigned.key, url, endpoint)
             if answer_count > 1:  # a camera that fails after its initial states is not well
-                self._backoff.succeeded()
+                self._failed_subscription_count = 0
                 self._note_success(problem)
             if joiner.awaits_end:
                 await subscription.ask_for_states()

@@ -19,7 +19,7 @@ from kilocam.analysis import (
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask, DetectionState
 from kilocam.analysis.errors import FootageAwayError
 from kilocam.analysis.models.manifest import DETECTOR_MODEL, load_manifest
-from kilocam.analysis.retry import AwayRetry
+from kilocam.analysis.retry import Retry
 from kilocam.core import CameraKey, CameraSession, Piece, Window
 from kilocam.recording.footage_server.errors import FootageServerError
 from kilocam.recording.log import Archive
@@ -140,7 +140,7 @@ async def test_footage_that_is_away_is_tried_again(street: Recording, log: Path)
 
     other.is_away = True
     with pytest.raises(FootageAwayError, match="away"):
-        await AwayRetry(longest_s=0).run(look_and_return)
+        await Retry(1).attempt_while_footage_is_away(look_and_return, grace_s=0)
     other.is_away = True
     with pytest.raises(LookupError):
-        await AwayRetry(wait_s=0, longest_s=60).run(look_and_return)
+        await Retry(1).attempt_while_footage_is_away(look_and_return, every_s=0, grace_s=60)
