@@ -35,7 +35,7 @@ COMMANDS = {
     "probe": "kilocam.cli.commands.probe",
     "reader": "kilocam.cli.commands.footage",
     "rekey": "kilocam.cli.commands.rekey",
-    "restore": "kilocam.cli.commands.backup",
+    "restore": "kilocam.cli.commands.restore",
     "retention": "kilocam.cli.commands.retention",
     "search": "kilocam.cli.commands.search",
     "setup": "kilocam.cli.commands.setup",

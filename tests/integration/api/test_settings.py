@@ -7,7 +7,7 @@ from tests.fakes.llm_server import model_server
 from tests.fakes.whole_api import ok, refused_field
 
 from kilocam.core.settings import Settings
-from kilocam.run.supervisor.logging_setup import LogFile
+from kilocam.run.supervisor.log_files import LogFile
 
 pytestmark = pytest.mark.asyncio
 PATH, LOG = "/v1/installation/settings", "/v1/installation/log"

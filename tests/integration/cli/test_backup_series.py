@@ -13,7 +13,8 @@ from tests.fakes.disk_erasures import ERASURE
 
 from kilocam.cli.backup import making
 from kilocam.cli.backup.series import list_series
-from kilocam.cli.commands.backup import backup, restore
+from kilocam.cli.commands.backup import backup
+from kilocam.cli.commands.restore import restore
 from kilocam.core import KilocamError
 from kilocam.core.settings import load_settings
 from kilocam.recording.log import DiskIdentities, prepare_paths

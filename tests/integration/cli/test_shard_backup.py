@@ -23,7 +23,7 @@ from kilocam.fleet import CameraInput, Fleet
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.fleet.tenant_moves import TenantMoves
 from kilocam.run.engines.postgres_backup import running_database
-from kilocam.run.roles.control.main import measure_shards
+from kilocam.run.roles.control.shard_metrics import measure_shards
 from kilocam.run.supervisor.status import DataLock
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")

@@ -10,8 +10,8 @@ import pytest
 
 from kilocam.analysis.detection.pipeline import WindowFindings
 from kilocam.analysis.imports import footage
+from kilocam.analysis.imports.glimpses import relabel_glimpses
 from kilocam.analysis.imports.joined_parts import join_events
-from kilocam.analysis.imports.part_analyser import relabel_glimpses
 from kilocam.analysis.imports.types import ImportOutcome, plan_parts
 from kilocam.core import CameraKey, Span, Window
 from kilocam.events.kinds.analysis_results import Contribution, TimedBox

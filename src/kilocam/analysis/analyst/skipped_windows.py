@@ -6,16 +6,22 @@ and stores them together with the checkpoint.
 
 import asyncio
 from collections import Counter
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
 from kilocam.analysis import PIPELINE_VERSION, BackfillService, WindowResult
+from kilocam.analysis.analyst.unoffered_windows import (
+    MAX_DISTANCE_US,
+    count_missing_footage,
+    find_holes,
+    find_window_starts,
+)
 from kilocam.analysis.backfill.skipped_windows import LateAnalysis
 from kilocam.analysis.detection.pipeline import WindowFindings
 from kilocam.analysis.detection.tracking.tracked_object import LOST_STILL_US
 from kilocam.analysis.throttling import throttle
-from kilocam.core import HOUR_US, CameraKey, GapCause, Span, Window
+from kilocam.core import HOUR_US, CameraKey, Window
 from kilocam.core.bus import StreamPosition
 from kilocam.core.database import NoPartition, Row, TenantDatabase
 from kilocam.core.operations import Finished, NextStep, OperationRefused, OperationRun
@@ -28,7 +34,7 @@ from kilocam.events.kinds.stored_analysis import ChangedWindow, StoredAnalysis, 
 from kilocam.events.partitions import day_of, request_partitions
 from kilocam.fleet import load_camera_classes, load_camera_rules
 from kilocam.recording.log import Archive
-from kilocam.recording.log.gop_tracker import WINDOW_US, GopTracker
+from kilocam.recording.log.gop_tracker import WINDOW_US
 
 _COUNTS = ("analysed", "events", "unreadable", "away", "no_footage", "waiting")
 SETTLED = StreamPosition(2**62, 0)
@@ -36,8 +42,6 @@ SETTLED = StreamPosition(2**62, 0)
 so an analyst that reads the queue again does not analyse them twice."""
 _SEARCH_SHARE = 0.2
 """Share of one core for the search for windows, which runs in the process of live analysis."""
-MAX_DISTANCE_US = 3_000_000
-"""If two stored windows begin further apart than this, windows between them may be missing."""
 
 
 def late_results(
@@ -171,32 +175,3 @@ class SkippedWindowAnalysis:
             await save_late_results(transaction, results, load_camera_rules)
         for each in found:
             self.backfill.on_saved(each.window, each.objects)
-
-
-def find_holes(starts_us: Sequence[int], from_us: int, to_us: int) -> list[Span]:
-    """The parts of [from, to) in which no window is known.
-
-    `starts_us` are the starts of the known windows, up to `MAX_DISTANCE_US` beyond both ends.
-    """
-    bounds = [from_us - MAX_DISTANCE_US, *starts_us, to_us + MAX_DISTANCE_US]
-    return [
-        Span(start_us=max(before + 1, from_us), end_us=min(after, to_us))
-        for before, after in pairwise(bounds)
-        if after - before > MAX_DISTANCE_US and max(before + 1, from_us) < min(after, to_us)
-    ]
-
-
-def find_window_starts(archive: Archive, key: CameraKey, hole: Span) -> Iterator[int]:
-    """Find the starts of the windows in a time range, by reading its footage; blocking."""
-    tracker = GopTracker()
-    for session, piece in archive.pieces(key, hole.start_us, hole.end_us + WINDOW_US):
-        if (ref := tracker.feed(session, piece, 0)) and hole.start_us <= ref.start_us < hole.end_us:
-            yield ref.start_us
-
-
-def count_missing_footage(archive: Archive, key: CameraKey, hole: Span) -> Counter[str]:
-    """Count the windows of a time range whose footage is unreachable (`away`) or absent."""
-    spans, gaps = archive.coverage(key, hole.start_us, hole.end_us)
-    away_us = sum(gap.end_us - gap.start_us for gap in gaps if gap.cause is GapCause.AWAY)
-    rest_us = hole.end_us - hole.start_us - away_us - sum(s.end_us - s.start_us for s in spans)
-    return Counter(away=away_us // WINDOW_US, no_footage=rest_us // WINDOW_US)

@@ -1,6 +1,6 @@
 """Analyses a part of an import in a worker: a survey, then the windows that it has chosen."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import replace
 from itertools import islice
 
@@ -14,17 +14,15 @@ from kilocam.analysis.detection.pipeline import (
     WindowFindings,
 )
 from kilocam.analysis.detection.plugins import Detector
-from kilocam.analysis.detection.tracking.tracked_object import LOST_US
 from kilocam.analysis.errors import FootageAwayError, FootageError
 from kilocam.analysis.imports.footage import ImportedFootage, ImportedWindow, IndexedPieces
-from kilocam.analysis.imports.joined_parts import group_by_event
+from kilocam.analysis.imports.glimpses import relabel_glimpses
 from kilocam.analysis.imports.survey import Survey
 from kilocam.analysis.imports.types import SHORT_US, ImportOutcome, ImportTask
 from kilocam.analysis.interfaces import AnalysisSummary
 from kilocam.analysis.picture_reader import PictureReader
 from kilocam.analysis.retry import TEMPORARY_ERRORS
 from kilocam.core import CameraKey, Span, Window
-from kilocam.core.types.geometry import iou
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.events.kinds.analysis_results import Contribution, SkipReason
 
@@ -32,7 +30,6 @@ _STILL_EVERY_US, _EMPTY_EVERY_US = 45_000_000, 120_000_000
 """Object detection in a quiet scene: one with objects, whose events must go on, and others."""
 _AFTER_COUNT, _AFTER_COUNT_NEEDED = 2, 30
 """Key frames that are analysed after a change: usually, and with `needs_pictures`."""
-_MOMENT_US, _SURE_SCORE = 1_500_000, 0.6
 
 
 class PartAnalyser:
@@ -151,48 +148,4 @@ def _summarise(each: ImportedWindow, outcome: AnalysisOutcome) -> AnalysisSummar
         grey=outcome.grey,
         has_audio=each.has_audio,
         unexplained=outcome.unexplained,
-    )
-
-
-def relabel_glimpses(outcome: ImportOutcome, start_us: int, end_us: int) -> ImportOutcome:
-    """Take the class from a person who was seen only for a moment, unsure and at one place.
-
-    Live analysis must decide at once. A file shows that nothing followed, as with a deer that turns
-    away. The event stays, as an unknown thing. The outcome is that of a time; an object at one of
-    its ends may have been there for longer.
-    """
-    objects = [each for findings, _ in outcome.analysed for each in findings.objects]
-    own = group_by_event(objects)
-    objects += (each for each in outcome.shared if _adjoins(each, own.get(each.event_id, ())))
-    glimpses = {
-        id_
-        for id_, seen in group_by_event(sorted(objects, key=lambda each: each.first_us)).items()
-        if _is_glimpse(seen)
-        and min(seen[0].first_us - start_us, end_us - seen[-1].last_us) > _MOMENT_US
-    }
-
-    def relabel(findings: WindowFindings) -> WindowFindings:
-        named = (
-            replace(e, label=UNKNOWN) if e.event_id in glimpses else e for e in findings.objects
-        )
-        return replace(findings, objects=tuple(named))
-
-    return replace(outcome, analysed=[(relabel(each), rest) for each, rest in outcome.analysed])
-
-
-def _adjoins(shared: Contribution, own: Sequence[Contribution]) -> bool:
-    """Other sights in the overlap are for the neighbour to judge, which saw the object come."""
-    return any(
-        max(each.first_us - shared.last_us, shared.first_us - each.last_us) <= LOST_US
-        for each in own
-    )
-
-
-def _is_glimpse(seen: Sequence[Contribution]) -> bool:
-    first, last = seen[0].boxes[0], seen[-1].boxes[-1]
-    return (
-        last.at_us - first.at_us < _MOMENT_US
-        and iou(first.box, last.box) > 0
-        and all(each.score < _SURE_SCORE for each in seen)
-        and any(each.label == "person" for each in seen)
     )

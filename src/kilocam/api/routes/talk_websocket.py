@@ -23,8 +23,8 @@ from kilocam.core import CameraKey, KilocamError, check_id
 from kilocam.fleet import Role
 from kilocam.fleet.access import Caller, Problem, Reach
 from kilocam.fleet.access.peers import ApiPeers
-from kilocam.sites.forwarding.live import SiteSpeaker, open_site_speaker
 from kilocam.sites.forwarding.site_calls import SiteCalls
+from kilocam.sites.forwarding.talk import SiteSpeaker, open_site_speaker
 
 MAX_TALK_S = 120.0
 """A stuck key must not leave a microphone on."""

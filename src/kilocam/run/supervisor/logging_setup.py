@@ -18,12 +18,11 @@ from typing import TextIO
 
 from kilocam.core import format_time
 from kilocam.core.tracing import current_traceparent
+from kilocam.run.supervisor.log_files import LogFile
 
 FORMAT_VARIABLE = "KILOCAM_LOG__FORMAT"
 """Children and their children get the setting `log.format` through it."""
 _STDERR = 2
-_FOLDER = "log"
-_MAX_FILE_BYTES = 256 << 10
 _MAX_LINE_LENGTH = 1 << 20
 _WAITING_LINES = 2000
 _LAST_LINES_S = 2.0
@@ -74,28 +73,6 @@ class JsonFormatter(LineFormatter):
         if traceparent := current_traceparent():
             fields["trace_id"], fields["span_id"] = traceparent.split("-")[1:3]
         return json.dumps(fields)
-
-
-class LogFile:
-    """Keeps the newest lines of one process as JSON in two small files, for the web UI.
-
-    Lines that the disk refuses are lost.
-    """
-
-    def __init__(self, run_dir: Path, process: str) -> None:
-        self._path = run_dir / _FOLDER / f"{process}.jsonl"
-
-    def write(self, line: str) -> None:
-        """Append a line; a full file replaces the older one."""
-        with suppress(OSError):
-            self._path.parent.mkdir(mode=0o700, exist_ok=True)
-            with self._path.open("a") as file:
-                file.write(line)
-                if file.tell() > _MAX_FILE_BYTES:
-                    self._path.replace(self._path.with_suffix(".old"))
-
-    def flush(self) -> None:
-        """Nothing is buffered."""
 
 
 class NonBlockingHandler(logging.Handler):
@@ -214,14 +191,3 @@ def _is_json() -> bool:
 
 def _record(level: int, text: str) -> logging.LogRecord:
     return logging.LogRecord("kilocam", level, "", 0, text, (), None)
-
-
-def read_log_files(run_dir: Path) -> list[dict[str, str]]:
-    """The lines of all processes, newest first, with the fields of `log.format = "json"`."""
-    entries = []
-    for path in run_dir.glob(f"{_FOLDER}/*"):
-        with suppress(OSError):  # replaced meanwhile
-            for line in path.read_bytes().splitlines():
-                with suppress(ValueError):  # a process that is killed may leave half a line
-                    entries.append(json.loads(line))
-    return sorted(entries, key=lambda each: each["time"], reverse=True)

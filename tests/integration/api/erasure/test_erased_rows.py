@@ -32,7 +32,7 @@ from kilocam.core.operations.errors import OperationInterrupted
 from kilocam.events import EventChange
 from kilocam.events.contributions import ContributionKind, add_contributions
 from kilocam.events.erased_times import cut_out
-from kilocam.events.retention.erased_rows.tables import erase_messages
+from kilocam.events.retention.erased_rows.messages import erase_messages
 from kilocam.events.types import ChangeKind
 from kilocam.fleet import Document, InvalidField
 from kilocam.fleet.people.store import PeopleStore

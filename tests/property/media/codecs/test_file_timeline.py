@@ -3,7 +3,7 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kilocam.media.codecs.video_file.demuxer import DavClock
+from kilocam.media.codecs.video_file.dav_clock import DavClock
 from kilocam.media.codecs.video_file.timeline import FilePicture, FileTimeline, with_display_times
 
 

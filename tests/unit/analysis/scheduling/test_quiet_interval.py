@@ -3,8 +3,8 @@ from dataclasses import replace
 import pytest
 from tests.unit.analysis.scheduling.test_scheduler import SchedulerWithClock
 
-from kilocam.analysis.scheduling.camera_state import PacketReliability
 from kilocam.analysis.scheduling.options import SchedulerOptions
+from kilocam.analysis.scheduling.packet_reliability import PacketReliability
 from kilocam.analysis.scheduling.scheduler import Scheduler
 
 S = 1_000_000

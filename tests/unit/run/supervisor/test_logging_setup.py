@@ -7,13 +7,8 @@ import threading
 
 import pytest
 
-from kilocam.run.supervisor.logging_setup import (
-    LineFormatter,
-    LogFile,
-    NonBlockingHandler,
-    read_log_files,
-    redact,
-)
+from kilocam.run.supervisor.log_files import LogFile, read_log_files
+from kilocam.run.supervisor.logging_setup import LineFormatter, NonBlockingHandler, redact
 
 
 def record(text: str, *, error: bool = False) -> logging.LogRecord:

@@ -1,72 +1,13 @@
 """Gets the vision-language model's verdicts on events: stored ones, and new ones."""
 
-import hashlib
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
-from dataclasses import dataclass
+from collections.abc import Sequence
 
 from kilocam.core import KilocamError
-from kilocam.core.database import NoPartition, TenantDatabase
-from kilocam.events.columns import load_event_queries
-from kilocam.events.transactions import (
-    fetch_planned_rows,
-    map_event_errors,
-)
+from kilocam.core.database import TenantDatabase
 from kilocam.events.types import Event
 from kilocam.events.visual_search.picture_checks.interfaces import PermittedPictures, VisionModel
 from kilocam.events.visual_search.picture_checks.questions import PictureConditions
-
-_SQL = load_event_queries("kilocam.events.visual_search.picture_checks")
-
-
-@dataclass(frozen=True, slots=True)
-class StoredAnswers:
-    """The answers of one model to one list of questions. Methods raise `EventsUnavailable`.
-
-    Each answer is the probability of "yes". A picture that is too small or too dark has none.
-    """
-
-    database: TenantDatabase
-    tenant: str
-    model: str
-    questions: Sequence[str]
-
-    async def load(
-        self, events: Sequence[Event], masks: Mapping[str, str]
-    ) -> dict[str, Sequence[float]]:
-        """By id, for the present best pictures; `masks` names what covers a picture, by id."""
-        wanted = {event.id: (event.best_us, masks.get(event.id, "")) for event in events}
-        times_us = [event.best_us for event in events]
-        rows = await fetch_planned_rows(
-            self.database,
-            _SQL["answers"],
-            self.tenant,
-            [*wanted],
-            self.model,
-            self._digest(),
-            min(times_us, default=0),
-            max(times_us, default=0),
-        )
-        return {r["id"]: r["yes"] for r in rows if wanted[r["id"]] == (r["at_us"], r["masks"])}
-
-    async def save(self, event: Event, masks: str, answers: Sequence[float]) -> None:
-        """Store the answers, unless the event's day has been dropped meanwhile."""
-        with map_event_errors(), suppress(NoPartition):
-            async with self.database.for_tenant(self.tenant) as transaction:
-                await transaction.execute(
-                    _SQL["save"],
-                    self.tenant,
-                    event.camera,
-                    event.id,
-                    event.best_us,
-                    self.model,
-                    masks,
-                    self._digest(),
-                    list(answers),
-                )
-
-    def _digest(self) -> bytes:
-        return hashlib.sha256("\n".join(self.questions).encode()).digest()
+from kilocam.events.visual_search.picture_checks.store import StoredAnswers
 
 
 class EventVerdicts:

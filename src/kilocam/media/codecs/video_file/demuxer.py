@@ -6,11 +6,9 @@ a reference in the file leads nowhere.
 
 import io
 import stat
-import struct
 import warnings
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
-from datetime import UTC, datetime
 from fractions import Fraction
 from heapq import merge
 from pathlib import Path
@@ -24,6 +22,7 @@ from av.stream import Disposition, Stream
 from av.video.stream import VideoStream
 
 from kilocam.media.codecs.errors import VideoFileError
+from kilocam.media.codecs.video_file.dav_clock import DavClock
 from kilocam.media.codecs.video_file.mp4_index import Mp4Index
 from kilocam.media.codecs.video_file.nameless_file import BUFFER_BYTES, NamelessFile
 from kilocam.media.codecs.video_file.xiongmai import XiongmaiFile, is_xiongmai
@@ -46,43 +45,12 @@ _WRAP = 1 << 33
 _MAX_SAMPLE_BYTES = 64 << 20
 _TS_PACKET_BYTES = (188, 192, 204)
 _HXVS_HEADER_BYTES, _HXVS_LAST_BLOCKS = 16, 1000
-_HEADER = struct.Struct("<4s16xH")
-_HALF_COUNTER = 1 << 15
-_MAX_DIFFERENCE_MS = 2000
-_MAX_SAME_COUNT = 3
-"""After so many frames with one value, the device has no counter."""
 
 
 # The times of frames in Dahua's DAV files. Each frame has a date in whole seconds, and a counter of
 # milliseconds with 16 bits. FFmpeg returns to the date at each new second, for each track alone.
 # That makes the first second jump, and moves sound against pictures. So the counter is followed
 # here, as long as it agrees with the date.
-
-
-class DavClock:
-    """Follows the frames of a file in their order; `peek` reads at a position."""
-
-    def __init__(self, peek: Callable[[int, int], bytes]) -> None:
-        self._peek = peek
-        self._counter = self._time_ms = self._same_count = 0
-        self.date = ""
-        """The device's local time at the first frame, without a zone."""
-
-    def time_ms(self, position: int | None, dated_ms: int | None) -> int | None:
-        """The time of the frame at a position, for which FFmpeg has found `dated_ms`."""
-        header = self._peek(position or 0, _HEADER.size)
-        magic, counter = _HEADER.unpack(header.ljust(_HEADER.size))
-        if magic != b"DHAV" or dated_ms is None:
-            return dated_ms
-        if not self.date:
-            self.date = f"{datetime.fromtimestamp(dated_ms // 1000, UTC):%Y-%m-%d %H:%M:%S}"
-        step_ms = (counter - self._counter + _HALF_COUNTER) % (2 * _HALF_COUNTER) - _HALF_COUNTER
-        self._same_count = 0 if step_ms else self._same_count + 1
-        self._counter, self._time_ms = counter, self._time_ms + step_ms
-        has_counter = self._same_count < _MAX_SAME_COUNT
-        if not has_counter or abs(self._time_ms - dated_ms) > _MAX_DIFFERENCE_MS:
-            self._time_ms = dated_ms
-        return self._time_ms
 
 
 class FileDemuxer:

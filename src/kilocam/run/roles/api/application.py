@@ -61,7 +61,7 @@ from kilocam.run.roles.api.routes import bind_routes, provider_checker, user_sig
 from kilocam.run.roles.api.server import ApiServer
 from kilocam.run.roles.api.stores import ApiStores
 from kilocam.run.roles.api.wiring import ApiWiring
-from kilocam.run.supervisor.logging_setup import read_log_files
+from kilocam.run.supervisor.log_files import read_log_files
 from kilocam.run.supervisor.status import without_secrets
 from kilocam.sites.erasure.site_erasures import SiteErasures
 from kilocam.sites.erasure.steps import ErasureSteps

@@ -51,6 +51,7 @@ from kilocam.run.installation.local_assignments import LocalAssignments
 from kilocam.run.installation.machine_erasures import erasure_copy, wait_for_repetition
 from kilocam.run.installation.message_schemas import create_bus
 from kilocam.run.installation.removed_cameras import list_recordable_cameras, store_removed_cameras
+from kilocam.run.roles.control.shard_metrics import measure_shards
 from kilocam.run.roles.control.shard_work import ShardWork
 from kilocam.run.roles.control.tenant_operations import run_tenant_operations
 from kilocam.run.supervisor.role_process import RoleProcess
@@ -62,8 +63,6 @@ if TYPE_CHECKING:
 _log = logging.getLogger(__name__)
 _RETRY_S = 1.0
 _SHARDS_EVERY_S = 10.0
-_SURVEY_EVERY_S = 60.0
-"""Postgres reads the size of each of its files for a survey."""
 _FIRST_TRY_S = 30.0
 """New tenants of the settings file wait so long for all shards to be prepared."""
 _ASSIGN_EVERY_S = 1.0
@@ -337,26 +336,3 @@ class _ControlLoop:
             await asyncio.to_thread(LocalAssignments(self._installation).write, self._listed)
             recorders = ", ".join(await asyncio.to_thread(self._installation.used_recorders))
             _log.info("%d cameras are assigned to %s", len(cameras), recorders)
-
-
-async def measure_shards(child: RoleProcess, control: ControlDatabase) -> None:
-    """Survey the shards until cancelled. The figures of one that is away stay as they were."""
-    metrics = child.metrics("shard")
-    up = metrics.gauge("up", "1 if the shard answers and has the right tables.", ("shard",))
-    size = metrics.gauge("size_bytes", "Size of the shard's database.", ("shard",))
-    limit = metrics.gauge("max_bytes", "The shard's `max_bytes`, if it is set.", ("shard",))
-    tenants = metrics.gauge("tenants", "Tenants on the shard.", ("shard",))
-
-    async def measure() -> None:
-        while True:
-            for state in (states := await control.survey()):
-                up.labels(state.name).set(not state.problem)
-                if state.is_reachable:
-                    size.labels(state.name).set(state.size_bytes)
-                if state.max_bytes:
-                    limit.labels(state.name).set(state.max_bytes)
-                if not states[0].problem:
-                    tenants.labels(state.name).set(state.tenant_count)
-            await asyncio.sleep(_SURVEY_EVERY_S)
-
-    await supervise("measuring the shards", measure)
