@@ -152,7 +152,7 @@ class RuleConditions(Condition):
 
 
 class RuleLanguage(BaseModel):
-    """The language of a rule's messages. Released clients know only two values of `language`."""
+    """The language of a rule's messages."""
 
     language: Literal["en", "de"] = "en"
     other_language: Annotated[
