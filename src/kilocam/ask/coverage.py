@@ -43,8 +43,9 @@ _LIVE_CLASSES = _WORD_CLASSES | {SOUND, PACKAGE}
 NORMAL_LAG_US = 15_000_000
 """Analysis is normally no further behind than this."""
 _NORMAL_LOOK_LAG_US = NORMAL_LAG_US + 12_000_000
-"""A quiet camera with reliable packets is checked so much less often. Its windows between two
-checks are stored as quiet, so an analysis that has stopped shows sooner, by missing windows."""
+"""The normal delay of the last analysis of a quiet camera with reliable packets, which is checked
+less often. Its windows between two checks are stored as quiet, so an analysis that has stopped
+shows sooner, by missing windows."""
 MAX_UNSEEN_US = 10_000_000
 """A shorter time without stored windows is normal."""
 LIVE_LAG_US = 60_000_000

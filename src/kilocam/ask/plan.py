@@ -175,7 +175,7 @@ class QuestionPlan:
     guesses_hours: bool = field(default=False, compare=False)
     """The words for `hours` can also mean other times, so an alert must name its reading."""
     min_seconds: int = 0
-    """Objects must stay so long."""
+    """Objects count only if they stay at least this number of seconds."""
     versus: QuestionPlan | None = None
     """The other side of `COMPARE`; it differs in time, cameras or classes."""
     unit: Literal["hour", "day", "camera"] = "hour"
@@ -191,7 +191,7 @@ class QuestionPlan:
     look: str = ""
     """An open question for the vision model, about `event` or else the newest match."""
     limit: int = 0
-    """`FIND` lists only so many, the newest first."""
+    """The number of events that `FIND` lists, the newest first; 0 if the question names none."""
     topic: Topic = ""
     """`CAMERAS` asks what can be asked, or how old the footage is."""
     asks_who: bool = False

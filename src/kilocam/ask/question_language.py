@@ -59,7 +59,8 @@ _OTHER_LANGUAGES = word_set("""
 _OTHER_WEIGHT = 4
 """Related languages share most words, so one that is not shared outweighs several."""
 _MIN_STRANGE_WORDS = 4
-"""So many words that no language has, and few that one has, are of another language."""
+"""A question with this number of words that no known language has, and few that one has, counts as
+being in another language."""
 _ARTICLE = re.compile(r'"[^"]*"|\b(a)(?= (?:[aeio]|um|un[^i]))')
 
 

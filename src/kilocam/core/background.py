@@ -9,7 +9,8 @@ from concurrent.futures import Future
 from contextlib import asynccontextmanager, suppress
 
 _BEAT_S, _BEAT_PHASE_S = 0.5, 0.06
-"""A small recorder reads its cameras each half second, and announces windows so much later."""
+"""Periodic tasks wake at this interval, with this offset. A small recorder reads its cameras each
+half second, and announces windows that much later."""
 
 
 @asynccontextmanager

@@ -18,7 +18,7 @@ from kilocam.fleet.access import Problem
 RECHECK_S = 3.0
 """Interval of the access checks: pictures stop so soon after the user signs out."""
 SEND_TIMEOUT_S = 20.0
-"""A client that reads nothing for so long has disconnected."""
+"""A client that reads nothing for this time counts as disconnected."""
 _REASON_BYTES = 120
 """A close frame holds 123 bytes of reason (RFC 6455 section 5.5)."""
 

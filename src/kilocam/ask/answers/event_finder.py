@@ -171,7 +171,7 @@ class EventFinder:
         cameras: int,
         checked_us: tuple[int, int],
     ) -> Reply:
-        """Return a reply with this coverage of so many cameras."""
+        """Return a reply that also says how well the `cameras` asked about were covered."""
         return Reply(
             answer=answer,
             citations=self.data.cite(cited[:MAX_CITATIONS]),

@@ -48,7 +48,7 @@ _NO_PLACE = re.compile(
     r"|left|right|front|back|side|far|most|least|following|ground|phone|window|wheel"
 )
 _COPIED_WORDS = 4
-"""So many words of a sign in a row are its text, not the model's."""
+"""An answer with this number of a sign's words in a row repeats the sign's text."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -86,7 +86,7 @@ _AT_CAMERA = re.compile(
     r" (?:at|in|on|by|near|outside|of) (?:the |my |our )?~(?: camera)?| still\b"
 )
 _MAX_LONE_WORDS = 3
-"""Up to so many unknown words alone are a search."""
+"""A text of at most this number of unknown words, and nothing else, counts as a search."""
 
 
 def named_intent(text: str) -> Intent | None:

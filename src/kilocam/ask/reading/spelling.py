@@ -300,7 +300,7 @@ def _typo_cost(typed: str, right: str) -> int:
 
 
 def _edit_cost(typed: str, right: str, error_count: int) -> int:
-    """The Damerau-Levenshtein distance with the costs above; very high beyond so many errors."""
+    """The weighted Damerau-Levenshtein distance; very high if it needs over `error_count` edits."""
     while typed and typed[:1] == right[:1]:
         typed, right = typed[1:], right[1:]
     if typed == right or not error_count:

@@ -59,7 +59,7 @@ class ImportSpace:
         return max(spare, key=spare.__getitem__)
 
     def check(self, name: str, size: int, *, copies: int = 1) -> None:
-        """Raise `NoRoomForImport` unless the log can take so many bytes more."""
+        """Raise `NoRoomForImport` unless a disk has room for `copies` times `size` bytes."""
         if copies * size > (room := max(self._spare().values())):
             raise NoRoomForImport(
                 f"{name} needs {format_size(copies * size)}, but the disk has only "

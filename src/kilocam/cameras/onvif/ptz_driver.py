@@ -17,7 +17,7 @@ STOP_RETRY_S = 1.0
 _STOP_ATTEMPTS = 30
 _CLOSE_S = 2.0
 LEASE_WAIT_S = 1.0
-"""A command or a Stop waits so long for the database, and is then sent without it."""
+"""A command or a Stop waits this time for the database, and is then sent without it."""
 _log = logging.getLogger(__name__)
 
 type TurnNote = AbstractAsyncContextManager[None]

@@ -28,7 +28,8 @@ MAX_BEHIND_S = 30.0
 MAX_SILENCE_S = 35.0
 """The slowest cameras send a picture every 30 s."""
 UNUSED_S = 10.0
-"""A stream is read for so long after its last client, who often comes back at once."""
+"""A stream is still read for this time after its last client left, as clients often come back at
+once."""
 MAX_GOP_BYTES = 8 << 20
 """Of a larger GOP, a new client gets the beginning, and then waits for the next key frame."""
 _MAX_GOP_S = 2.5

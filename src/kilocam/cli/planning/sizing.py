@@ -44,7 +44,7 @@ class MachineGroup:
     task: str
     count: int
     spare: int
-    """So many of them may fail without overloading the others."""
+    """Number of these machines that may fail without overloading the others."""
     processes: dict[str, int]
     """The most that `kilocam up` starts."""
     workers: int
@@ -197,7 +197,10 @@ def _choose_machines(
 def _equal_need(
     demand: Demand, hardware: Hardware, disks: int, count: int
 ) -> tuple[Workload, _Need]:
-    """For so many machines that each run all roles; of several, one is spare."""
+    """The workload and each machine's need if `count` machines run all roles.
+
+    Of several machines, one is a standby.
+    """
     working = max(1, count - 1)
     load = Workload(demand, lambda _processes: working)
     relay, between = (load.relay, load.sent_bits_per_s) if count > 1 else (0, 0)
@@ -218,7 +221,7 @@ def _equal_need(
 
 
 def _largest_share(machines: int, hardware: Hardware) -> float:
-    """The part of all analysis on the busiest of so many machines; partitions are not split."""
+    """The share of all analysis that falls on the busiest machine; partitions are not split."""
     if machines == 1:
         return 1.0
     each = _limits(hardware.cores).analysts
@@ -238,7 +241,7 @@ def _shortages(need: _Need, hardware: Hardware) -> tuple[str, ...]:
 
 
 def _core_use(need: _Need, cores: int) -> float:
-    """The need as a part of so many cores; above 1 they are too few."""
+    """The need as a share of `cores`; above 1 the cores are too few."""
     if not need.scheduling:
         return need.cores / cores
     most = _limits(cores)
@@ -267,7 +270,7 @@ def _analyst_machines(load: Workload, hardware: Hardware) -> tuple[MachineGroup,
 def _viewer_machines(
     demand: Demand, hardware: Hardware, disks: int, most_apis: int
 ) -> tuple[Workload, MachineGroup, MachineGroup]:
-    """Recorder machines, and API machines with up to so many processes."""
+    """Plan the recorder machines, and API machines with up to `most_apis` processes each."""
     bits_per_s = 8 * demand.read_bytes_per_s
     by_network = enough(bits_per_s, LOAD * hardware.network_bits_per_s)
 
@@ -345,7 +348,7 @@ def _group(task: str, hardware: Hardware, need: _Need, count: int, spare: int = 
 
 
 def _memory_gb(cores: int, used_gb: float) -> int:
-    """Memory that holds so much, and with which `kilocam up` starts all that the cores allow."""
+    """The memory that holds `used_gb`, and lets `kilocam up` start all that the cores allow."""
 
     def counts(most: MachineLimits) -> tuple[int, ...]:
         return most.workers, most.analysts, most.recorders, most.api_processes

@@ -64,7 +64,7 @@ class Demand:
         return self.viewers * self.playback_percent / 100
 
     def terabytes(self, days: float) -> float:
-        """Stored footage of so many days."""
+        """The terabytes that the footage of this number of days takes."""
         bit_days = self.bits_per_s * days + self.sub_bits_per_s * min(days, costs.SUB_STREAM_DAYS)
         return self.cameras * bit_days / 8 * DAY_S * costs.STORAGE_OVERHEAD / 1e12
 
@@ -74,7 +74,7 @@ class Workload:
 
     Args:
         demand: the cameras and viewers.
-        api_machines: the number of machines that run so many API processes.
+        api_machines: gives the number of machines for a number of API processes.
     """
 
     def __init__(self, demand: Demand, api_machines: Callable[[int], int]) -> None:

@@ -61,8 +61,8 @@ class LanguageModel:
         endpoint: address, model and key.
         limit_s: seconds for one request, from the first byte to the last.
         use: what it is asked for, in Health.
-        patience_s: for so long, a request waits for a busy endpoint and is repeated. Without it,
-            the caller has to wait as `LlmError.wait_us` says.
+        patience_s: seconds for which a request waits for a busy endpoint and is repeated. Without
+            it, the caller has to wait as `LlmError.wait_us` says.
         clock: for `Retry-After`.
 
     Attributes:

@@ -64,7 +64,7 @@ _FUNCTION_WORDS = {
 }
 _MAX_LENGTH = 4000
 _MIN_CLAUSE_WORDS = 4
-"""So many words in a row have a function word among them. A list of things has none."""
+"""A sentence of this number of words has a function word among them. A list of things has none."""
 
 
 def drop_asides(text: str) -> str:

@@ -14,7 +14,8 @@ _MIB, _GIB = 1 << 20, 1 << 30
 WORKERS_PER_ANALYST = 8
 CORES_PER_RECORDER = CORES_PER_API_PROCESS = 4
 CAMERAS_PER_RECORDER = 250
-"""A further recorder starts when each has so many cameras. One core takes them at 16 Mbit/s."""
+"""A further recorder starts when each has this number of cameras. One core takes them at 16
+Mbit/s."""
 MAX_ANALYSTS = MAX_RECORDERS = 64
 MAX_API_PROCESSES = 16
 
@@ -42,7 +43,7 @@ _MIN_CACHE_BYTES_PER_CORE, _MAX_CACHE_BYTES_PER_CORE = 256 * _MIB, 2 * _GIB
 _CACHE_GROWTH = 4
 
 _SHARE_CORES = 4
-"""The default shares are those of a machine with up to so many cores."""
+"""The default shares of the CPU apply to a machine with up to this number of cores."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -66,7 +67,7 @@ class CoreShares:
         return math.ceil(most)
 
     def divide(self, analysts: int) -> CoreShares:
-        """The part of one among so many analysts; at most one core for each service."""
+        """The shares of one analyst among `analysts`; at most one core for each service."""
         return CoreShares(
             **{name: min(1.0, each / analysts) for name, each in asdict(self).items()}
         )
@@ -109,7 +110,7 @@ class MachineLimits:
         return each + (analyst < rest)
 
     def write_buffer_bytes(self, disks: int) -> int:
-        """The memory that a recorder may take for each of so many disks."""
+        """The memory that a recorder may use for the write buffer of each of its `disks`."""
         return int(self.memory_bytes * _WRITE_BUFFER_MEMORY / self.recorders / disks)
 
 

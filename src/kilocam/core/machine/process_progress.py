@@ -14,7 +14,8 @@ from pathlib import Path
 _MIN_CPU_SHARE = 0.01
 """The timers of a process that only waits take less."""
 _MAX_START_CPU = 20
-"""A start that has taken so many times its limit in CPU time is an endless loop."""
+"""A process whose start has used this multiple of its time limit in CPU time counts as stuck in a
+loop."""
 
 
 @dataclass(slots=True)

@@ -22,7 +22,7 @@ class OperationState(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class NewOperation:
-    """An order.
+    """The request to start an operation.
 
     Attributes:
         kind: the name of an `OperationKind`.
@@ -30,7 +30,7 @@ class NewOperation:
         title: the name of its object, such as the case; lists show it beside the kind.
         cameras, role: the permission that it needs; no cameras mean all.
         delay_s: the wait before its first step.
-        max_failures: after so many failures in a row, it is undone.
+        max_failures: the number of failures in a row after which it is undone.
         is_final: as in `NextStep`, from the beginning.
         actor: who ordered it.
         key, fingerprint: an order with the same key gets this operation if the hashes are equal.

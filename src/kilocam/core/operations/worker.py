@@ -83,7 +83,7 @@ class OperationWorker:
         """Wait for an operation's end, and work on it whenever it is due, without a queue.
 
         It also returns if the undo has failed once, which may go on for long. With `failures`, it
-        does so when a final operation has failed so often in a row.
+        also returns when a final operation has failed that number of times in a row.
         """
         record = await self._store.get(tenant, id_)
         while record.is_open and not (record.ending and record.failures):

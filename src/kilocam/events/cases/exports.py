@@ -28,7 +28,7 @@ class ExportAnswer(BinaryAnswer):
     body: AsyncGenerator[bytes]
     file_name: str
     progress: Callable[[int], float]
-    """From 0 to 1, after so many bytes."""
+    """Gives the progress from 0 to 1 for the number of bytes sent."""
     masks: str = ""
     case: str = ""
 

@@ -1,7 +1,8 @@
 """`settings.json`, which holds the settings that were made in the web UI.
 
 It is a file, so recording starts with them while the database is down. A change is on trial until
-the supervisor has restarted the processes that read it; so long, the file has both sets of values.
+the supervisor has restarted the processes that read it; until then, the file has both sets of
+values.
 """
 
 import os

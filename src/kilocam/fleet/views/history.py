@@ -19,11 +19,12 @@ MOVING = -1
 HOME = ""
 """The home position, among the tokens of presets."""
 TRAVEL_US = 8 * SECOND_US
-"""So long may a camera take to a preset, if it does not report its position."""
+"""The time that a camera is assumed to need to reach a preset, if it does not report its
+position."""
 MAX_CHANGES = 2000
 _CLOCK_MARGIN_US = SECOND_US
 _START_US = 2 * SECOND_US
-"""So long after the end of a command, a camera may still be starting or braking."""
+"""A camera may still be starting or braking for this time after the end of a command."""
 _SHIFT_MARGIN_US = 10 * SECOND_US
 """A shifted picture is dated when it is steady again, and the shift began earlier."""
 _SAME_TURN_US = 60 * SECOND_US

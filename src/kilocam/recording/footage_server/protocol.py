@@ -32,7 +32,7 @@ from kilocam.recording.types.sub_streams import SUB_STREAM_SUFFIX
 LINE_LIMIT = 64 << 10
 PAYLOAD_LIMIT = 64 << 20
 MAX_RANGES = 128
-"""In one `where_many`; so many fit a line even with the longest names."""
+"""Maximum number of ranges in one `where_many`; they fit a line even with the longest names."""
 Json = dict[str, Any]  # Any: decoded JSON, checked field by field below
 _ENCODER = json.JSONEncoder(separators=(",", ":"), check_circular=False)
 _path_of = lru_cache(maxsize=64)(Path)

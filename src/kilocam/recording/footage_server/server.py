@@ -26,7 +26,8 @@ from kilocam.recording.log.read.batch_reader import CameraRange
 
 _MAX_CONNECTIONS = 256
 MAX_INLINE_ENTRIES = 1500
-"""Entries searched in the event loop. For so few, a thread would cost about as much."""
+"""Up to this number of index entries are searched in the event loop, as a thread would cost about
+as much."""
 _PATH_LIMIT = 107
 _REQUEST_S = 5.0
 _NEXT_REQUEST_S = 60.0

@@ -6,9 +6,10 @@ from dataclasses import dataclass
 from kilocam.core.types.geometry import Box
 
 _COLUMNS, _ROWS = 20, 28
-"""Cells of a pattern ..."""
+"""The number of cells across and down in a pattern."""
 _MAX_WIDTH, _MAX_HEIGHT = 480, 270
-"""... and fewer of a small object, because a sub stream has no more detail."""
+"""Cells are no smaller than the pixels of a picture of this size, because a sub stream has no more
+detail. So a small object gets fewer cells."""
 
 
 @dataclass(frozen=True, slots=True)

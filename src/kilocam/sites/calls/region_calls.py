@@ -25,7 +25,8 @@ CENTRAL = "_central"
 """Stands for this server among the regions; no site can have this name."""
 CALL_PATH = "/v1/site/calls/"
 SILENT_S = 2.5
-"""A region that works on an answer sends heartbeats. After so long without one, it is silent."""
+"""A region that works on an answer sends heartbeats. After this time without one, it counts as
+silent."""
 PLATES_OFF = "number plates are switched off"
 """The refusal of a region that is asked for plates; it belongs to the protocol between releases."""
 _MAX_ANSWER_BYTES = 32 << 20

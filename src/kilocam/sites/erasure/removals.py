@@ -24,7 +24,8 @@ _ENDPOINTS = {
 }
 """In this order, so that access ends first."""
 _AGAIN_S = 300.0
-"""A shard can be restored while Kilocam runs. Most tenants have removals, so few are read often."""
+"""Interval at which a tenant's removals are compared with its shard again, because a shard can be
+restored while Kilocam runs."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -62,7 +62,7 @@ _ROW_STAGES, _ROWS_SHARE = 3, 0.25
 """After these first stages, and so from this progress on, no row of the erased time is left."""
 _COMPARE_EVERY_S = 10.0
 _SILENT_US = 30 * SECOND_US
-"""After so long without news of a delivery, the result names its receiver as pending."""
+"""After this time without news of a delivery, the result names its receiver as pending."""
 _FAILURE_VALID_S = 120.0
 _EXPORT_WAITS = "The object store is away: a stored export is deleted there when it returns."
 _CASE_STAYS = "A case keeps its clip of this time: an administrator there has to delete the case."

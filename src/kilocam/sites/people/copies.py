@@ -61,7 +61,7 @@ _log = logging.getLogger(__name__)
 PersonId = Annotated[str, Field(pattern="^[0-9a-z-]{1,63}$")]
 FaceNumbers = Annotated[Sequence[FiniteFloat], Field(min_length=128, max_length=128)]
 GONE_US = 7 * DAY_US
-"""A machine that has not renewed its link for so long is taken to be gone."""
+"""A machine that has not renewed its link for this time counts as gone."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -15,9 +15,9 @@ from kilocam.fleet.access import Problem
 from kilocam.fleet.access.peers import ApiPeers
 
 _AWAY_US = 30_000_000
-"""A site reports every few seconds; after so long without a report, it is away."""
+"""A site reports every few seconds; after this time without a report, it counts as away."""
 _TAKEOVER_US = 12_000_000
-"""After so long without a report, another machine may take over the name of a site."""
+"""After this time without a report, another machine may take over the name of a site."""
 _MAX_RUNS = 100
 """Runs of a site that are remembered: messages of an earlier run may still arrive."""
 

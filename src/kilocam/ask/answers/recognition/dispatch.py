@@ -41,7 +41,7 @@ from kilocam.events.search.lexicon import LINKS
 
 RunPlan = Callable[[QuestionPlan], Awaitable[Reply]]
 _JUST_NOW_US = 5 * MINUTE_US
-"""So long ago may the sound of "was that glass?" be."""
+"""A question such as "was that glass?" is about the sounds of this last time."""
 
 
 async def answer_recognised(finder: EventFinder, plan: QuestionPlan, run: RunPlan) -> Reply:

@@ -28,7 +28,7 @@ from kilocam.events.types import Event, EventFilter
 
 _SEEN = (FACE_KNOWN, FACE_STRANGER)
 _MAX_ASKED = 3
-"""For so many events, the people who were there are looked up."""
+"""Maximum number of events for which the people who were there are looked up."""
 
 
 def describe_named(found: PlanResult) -> tuple[str, Sequence[Event]]:

@@ -49,7 +49,7 @@ class BoxHistory:
 
     @property
     def unknown_us(self) -> int:
-        """For so long, no state was seen."""
+        """The part of the asked time in which the box's state was not known."""
         known = merge_spans(part for each in self.periods for part in self.within(each.span))
         return _length_us(self.asked) - _length_us(known)
 

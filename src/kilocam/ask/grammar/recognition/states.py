@@ -78,7 +78,8 @@ _PLAIN = compile_replacements(
 )
 _PARTICIPLE = re.compile(r"\b(?:closed|shut|(?:un)?locked)\b")
 _LEFT_S = 300
-"""So long is a gate "left open", unless the sentence says it."""
+"""Seconds for which a gate must be open to count as "left open", unless the sentence gives a
+time."""
 _FORGOT = re.compile(r"^(?:did|have) (?:i|we) forg[eo]t\w* to (?:close|shut) ([^?]+)")
 _ANY_THING = (
     r"(?:(?<=the )|(?<=my )|(?<=our ))[a-z]+"

@@ -41,7 +41,8 @@ from kilocam.fleet.accounts import UserDirectory
 from kilocam.fleet.removed_cameras import SameCamera
 
 MAX_IMPORT_FILES = 10_000
-"""A week of files of a minute. The request for so many still fits the limit of 1 MiB."""
+"""Maximum number of files in one import: a week of one-minute files. Such a request still fits the
+limit of 1 MiB."""
 UploadId = Annotated[str, Field(max_length=64, description="Id of the upload.")]
 STORING_SHARE = 0.2
 """Of the progress."""

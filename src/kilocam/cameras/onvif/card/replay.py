@@ -32,9 +32,9 @@ _MARGIN_US = 1_000_000
 """A longer range is requested, as only a later frame shows that nothing is missing."""
 _MAX_REORDER_BYTES = 8 << 20
 _MAX_BYTES_PER_S = 16 << 20
-"""A replay with more bytes for a second of footage is ended; so is one that takes ..."""
+"""A replay that sends more bytes than this for each second of footage is ended."""
 _MAX_SLOWDOWN = 10
-"""... this many times as long as its footage."""
+"""A replay that takes more than this multiple of its footage's length is ended."""
 _START_S = 120
 """Added to the length of the footage for both limits; a replay begins at an earlier key frame."""
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)

@@ -26,9 +26,9 @@ from kilocam.events.visual_search.embeddings.camera_means import (
 from kilocam.events.visual_search.embeddings.description_scores import Description
 
 _FIRST = 10
-"""Precision is that of so many results, or of as many as there are right pictures ..."""
+"""Precision is measured over this number of results, or over fewer if fewer pictures are right."""
 _MIN_RIGHT = 4
-"""... and a query with fewer right pictures is left out."""
+"""A query with fewer right pictures than this is left out of the score."""
 _ANY_TIME_US = 1_700_000_000_000_000
 
 Hits = NDArray[np.bool_]

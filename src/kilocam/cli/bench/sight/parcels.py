@@ -33,7 +33,7 @@ def is_parcel_set(pictures: PictureSet) -> bool:
 
 
 def score_parcels(pictures: PictureSet, models: Path) -> Figures:
-    """`recall` of so many `parcels`, `false` of so many `other_places`, and `ms` for one box."""
+    """Score the parcel classifier: `recall` of `parcels`, `false` of `other_places`, `ms` a box."""
     embedder = ObjectEmbedder(load_model(DESCRIPTION_MODEL, models), PictureReader())
     classifier, dice = ParcelClassifier(), random.Random(0)  # noqa: S311 - no secret
     parcels: list[EmbeddingOutcome] = []

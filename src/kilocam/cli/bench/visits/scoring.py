@@ -11,7 +11,7 @@ from kilocam.core.types.object_classes import UNKNOWN
 
 SOON_S = 3.0
 TIME_TOLERANCE_S = 1.5
-"""An event may begin so long before or after its visit."""
+"""An event may begin this number of seconds before or after its visit."""
 PICTURE_TOLERANCE_S = 0.5
 """Among the visits that an event fits, those come first that had begun, with this tolerance."""
 AREA_TOLERANCE = 0.08

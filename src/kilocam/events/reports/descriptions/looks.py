@@ -121,7 +121,7 @@ class IncidentLook:
         return read_description(answer)
 
     def _spread(self, count: int) -> list[TimedBox]:
-        """The clearest one of each of so many equal parts."""
+        """Divide the object's positions into `count` equal parts, and take the surest of each."""
         total = len(self.sights)
         parts = (self.sights[total * n // count : total * (n + 1) // count] for n in range(count))
         return [max(part, key=lambda each: each.score) for part in parts if part]

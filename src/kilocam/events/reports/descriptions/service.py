@@ -249,5 +249,5 @@ class IncidentDescriber:
 
 
 def _is_over(card: IncidentCard) -> bool:
-    """Or it has gone on for so long that it is cut."""
+    """Whether an incident has ended, or has lasted long enough to be cut into a new one."""
     return min(card.parts[0].end_us + QUIET_US, card.parts[0].start_us + STEP_US) < now_us()

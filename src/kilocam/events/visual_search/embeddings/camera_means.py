@@ -14,7 +14,8 @@ from numpy.typing import NDArray
 MIN_SAMPLE = 12
 """With fewer embeddings on all cameras together, a mean would be that of the wanted object."""
 COMMON_MEAN_WEIGHT = 3
-"""The mean of all cameras counts as so many embeddings of each. It helps a camera that has few."""
+"""In each camera's mean, the mean of all cameras weighs as much as this number of embeddings. It
+helps a camera that has few."""
 APPEARANCE_WEIGHT = 0.4
 """Weight of the small model beside a large one, which has the weight 1."""
 UNCONFIRMED_FACTOR = 0.8

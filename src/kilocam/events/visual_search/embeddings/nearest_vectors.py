@@ -34,7 +34,7 @@ _log = logging.getLogger(__name__)
 
 CANDIDATES_PER_RESULT = 3
 MAX_NEW = 1_000
-"""A day with so many embeddings that its copy lacks is copied again."""
+"""A day's copy of the embeddings is made anew once it lacks this number of them."""
 PAGE = 4_096
 COMMIT_US = 30_000_000
 """An embedding is visible at most this long after the time that is stored with it."""

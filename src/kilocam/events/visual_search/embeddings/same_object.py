@@ -30,9 +30,10 @@ from kilocam.events.visual_search.embeddings.stored_vectors import (
 )
 
 CANDIDATES_AROUND = 1_000
-"""So many objects before the event, and as many after it, are all compared ..."""
+"""This number of objects before the event, and as many after it, are all compared with it."""
 CANDIDATES_BY_INDEX = 200
-"""... and so many of the rest, which the index chooses without knowing the cameras' means."""
+"""Number of further objects that are compared. The vector index chooses them, without knowing the
+cameras' means."""
 EXAMPLE_WAIT_S = 30.0
 """For an embedding of the event itself; its model may have to be loaded first."""
 _MAX_CONFIRMED = 50

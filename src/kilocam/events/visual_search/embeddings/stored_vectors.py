@@ -28,8 +28,8 @@ _SQL = load_event_queries("kilocam.events.visual_search.embeddings")
 _EVENT_SQL = load_event_queries()
 
 MEAN_SAMPLE = 50
-"""A camera's mean is that of so many embeddings before a time, and as many after it. They were
-mostly made in the same light."""
+"""A camera's mean is taken over this number of embeddings before a time, and as many after it. They
+were mostly made in the same light."""
 _MEAN_RANGE_US = MAX_RANGE_US // 2 - DAY_US
 _HEADER_BYTES = 4
 """`halfvec_send` writes the length and an unused number, then 16-bit floats, all big-endian."""

@@ -17,7 +17,7 @@ class PictureRequest:
     """False: only the text-image model can read the description."""
     limit_s: float
     enough: int | None = None
-    """The check ends after so many matches."""
+    """The check ends once it has this number of matches; None checks all candidates."""
     in_order: bool = False
     """Candidates are checked in the order of `events`, not the most likely first."""
     spent_tokens: int = 0

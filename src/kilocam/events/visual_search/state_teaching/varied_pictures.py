@@ -17,7 +17,8 @@ MAX_MOMENTS = 160
 _SEARCH_S = 3.0
 _SETTLE_US = 4 * SECOND_US
 _MOTION_STEP_US = 20 * SECOND_US
-"""Of so much time one motion counts, so that a long one does not take all moments."""
+"""Only one motion in each period of this length counts, so that a long motion does not take all
+moments."""
 _SETTLED = 0.3
 """Pictures that are closer than this show the same. The noise of a night reaches 0.25."""
 _GOLDEN = (5**0.5 - 1) / 2

@@ -32,7 +32,7 @@ _SQL = load_queries("kilocam.events.visual_search.states", "periods.sql")
 _BLIND = ["frozen", "black", "covered", "moved"]
 """With these faults, a box does not show its place as it is."""
 _CHANGE_US = 20 * SECOND_US
-"""So long a change counts as movement, for example for retention."""
+"""A change of state counts as movement for this time, for example for retention."""
 
 
 class StatePeriodStore:

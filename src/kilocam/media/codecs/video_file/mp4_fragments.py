@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 type Peek = Callable[[int, int], bytes]
-"""Gives so many bytes from a position, fewer at the end of the file."""
+"""A function that reads a number of bytes at a position; it gives fewer at the end of the file."""
 _MAX_CHILDREN = 64
 _MAX_BOXES = 6_000_000
 """Enough for a fragment in each second of 31 days."""

@@ -23,10 +23,10 @@ from kilocam.media.codecs.video_file.mp4_track import TrackTables, read_scale
 MIN_INDEX_BYTES = 1 << 20
 _TABLES = (b"stts", b"ctts", b"stss", b"stsc", b"stsz", b"stco", b"co64", b"sdtp", b"sbgp", b"elst")
 _OUTER_FRAGMENTS = 4
-"""So many at the start tell the formats, and so many at the end the length."""
+"""Number of fragments read at the file's start for its formats, and at its end for its length."""
 _MAX_SEARCHED_SAMPLES = 1_000_000
 _MAX_HIDDEN_SAMPLES = 32
-"""After so many pictures beyond the end of an edit, no shown one follows."""
+"""After this number of pictures beyond the end of an edit, no picture that is shown can follow."""
 _MAX_TICKS = 1 << 62
 
 

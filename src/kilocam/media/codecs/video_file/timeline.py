@@ -8,7 +8,8 @@ from heapq import heappop, heappush
 from kilocam.media.bitstream.picture_order import PictureOrder
 
 _MAX_REORDERED = 16
-"""So many pictures may be decoded before a picture and shown after it (H.264 section A.3.1)."""
+"""At most this number of pictures are decoded before a picture and shown after it (H.264 section
+A.3.1)."""
 _MAX_WAITING = 4 * _MAX_REORDERED
 
 

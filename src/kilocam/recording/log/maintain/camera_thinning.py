@@ -33,7 +33,7 @@ from kilocam.recording.log.sealed_file import read_raw_record
 _MAX_KEY_PIECES = 8
 """Pieces over which one key frame may be spread: 4 s."""
 _SOUND_PIECES = 3
-"""A camera sends sound if so many pieces have any."""
+"""Number of pieces that are checked for audio, to mark a thinned key frame as muted."""
 _STILL = PieceFlag.STILL | PieceFlag.CUT
 _EXPIRED_DETAIL = "only events are kept at this age"
 

@@ -42,7 +42,8 @@ LISTING_TIMEOUT_S = 2.0
 MAX_UNWATCHED_FILES = 500
 """Fewer are quickly listed, and a user has only 128 watches."""
 _EARLIER_US = 5 * HOUR_US // 4
-"""Files stay known for so long before the time of a request; catch-up reaches back an hour."""
+"""Files stay known for this time before the time of a request, because catch-up reaches back an
+hour."""
 _FRESH_S = 1.0
 _RACY_NS = 50_000_000
 """A directory that changed this recently is listed again, as a later change may have the same time.
