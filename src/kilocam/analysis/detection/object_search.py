@@ -76,7 +76,7 @@ class ObjectSearch:
         found, pixels = detect_whole(self.detector, picture, changed)
         if changed is not None and self.use_tiles:
             paused_ns = self.stages.now_ns()
-            found = self._look_closer(picture, scene, found, is_first=is_first)
+            found = self._search_enlarged(picture, scene, found, is_first=is_first)
             started_ns += self.stages.now_ns() - paused_ns
         self.missed = ()
         if is_first and changed is not None:
@@ -86,7 +86,7 @@ class ObjectSearch:
                 changed, found, pixels, at_us, is_travelling=bool(self.missed)
             )
         if not scene.is_sparse:
-            found = [self._lift(each, scene) for each in found]
+            found = [self._raise_score(each, scene) for each in found]
         selected, removed = self._select(add_appearances(found, pixels), picture)
         self._follow_motion(scene, at_us, [each for each, _ in removed])
         doubted = self._doubt_people(selected, pixels)
@@ -119,7 +119,7 @@ class ObjectSearch:
         self.tracker.update_unchanged(at_us, scene)
         self._follow_motion(scene, at_us, ())
 
-    def _look_closer(
+    def _search_enlarged(
         self, picture: Picture, scene: Scene, found: list[Detection], *, is_first: bool
     ) -> list[Detection]:
         detector = self.detector
@@ -154,7 +154,7 @@ class ObjectSearch:
             started_ns = self.stages.now_ns()
         return found
 
-    def _lift(self, found: Detection, scene: Scene) -> Detection:
+    def _raise_score(self, found: Detection, scene: Scene) -> Detection:
         """Raise a weak detection in new motion to `THRESHOLD`, so that it can start a track.
 
         The track still needs evidence before it gets an event.
@@ -162,11 +162,11 @@ class ObjectSearch:
         if found.score >= THRESHOLD or KIND_OF[found.label] in _CARRIED_KINDS:
             return found
         if found.score >= MOVING_SCORE:
-            is_lifted = share_under(scene.motion.fresh, found.box) >= MOVING_SHARE
+            is_raised = share_under(scene.motion.fresh, found.box) >= MOVING_SHARE
         else:
             trails = (trail for trail in self.tracker.trails if trail.is_unknown_thing)
-            is_lifted = any(iou(trail.box, found.box) >= SAME_OBJECT for trail in trails)
-        return replace(found, score=THRESHOLD) if is_lifted else found
+            is_raised = any(iou(trail.box, found.box) >= SAME_OBJECT for trail in trails)
+        return replace(found, score=THRESHOLD) if is_raised else found
 
     def _select(self, found: list[Detection], picture: Picture) -> tuple[list[Detection], _Removed]:
         """Apply corrections and the choice of classes; returns kept and removed detections."""

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
 NICENESS = 15
 """Added to the niceness of workers for other models, so that live object detection comes first."""
-_LOOK_NICENESS = 5
+_DETECTION_NICENESS = 5
 ADDRESS_SPACE = 6 * 1024**3
 """Limit for a worker's address space in bytes, so that a faulty decoder cannot use up the
 memory."""
@@ -109,7 +109,7 @@ def prepare_process(
     Standard output is redirected to standard error, so that stray prints cannot damage answers.
     """
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent handles Ctrl-C
-    os.nice(_LOOK_NICENESS if kind == "look" else niceness)
+    os.nice(_DETECTION_NICENESS if kind == "look" else niceness)
     if kind in ("seek", "describe"):  # nobody waits for them, so they use idle time only
         os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))

@@ -116,7 +116,7 @@ class Publisher:
             deadline=loop.time() + self._ack_s,
             stored=loop.create_future(),
         )
-        message.stored.add_done_callback(_looked_at)
+        message.stored.add_done_callback(_retrieve_exception)
         self._waiting[message.token] = message
         self._outgoing.append(message)
         self._wake.set()
@@ -243,7 +243,7 @@ def _read_ack(subject: str, msg: Msg) -> tuple[int, bool] | BusError:
         return BusUnavailable(f"{subject}: the server's answer is unreadable: {error}")
 
 
-def _looked_at(stored: asyncio.Future[int]) -> None:
+def _retrieve_exception(stored: asyncio.Future[int]) -> None:
     """Retrieve a future's exception, so that asyncio does not log it as never retrieved.
 
     Some senders ignore the future, and repeat from a checkpoint instead.

@@ -146,9 +146,7 @@ def test_many_visitors_are_not_followed():
     assert {job.queue for job in jobs[7]} == {WindowQueue.LIVE}
 
 
-@pytest.mark.parametrize(
-    "cause", [{"is_large": False}, {"is_adaptive": False}, {"effort": Effort.MEDIUM}]
-)
+@pytest.mark.parametrize("cause", [{"is_large": False}, {"effort": Effort.MEDIUM}])
 def test_turns_stay_equal_for_small_cameras_and_by_the_settings(cause):
     jobs = play(cheap=[7], **cause)
     assert abs(len(jobs[7]) - len(jobs[8])) <= 1

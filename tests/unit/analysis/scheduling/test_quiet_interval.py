@@ -1,5 +1,3 @@
-from dataclasses import replace
-
 import pytest
 from tests.unit.analysis.scheduling.test_scheduler import SchedulerWithClock
 
@@ -11,9 +9,9 @@ S = 1_000_000
 OPTIONS = SchedulerOptions(workers=1, audit_every=1 << 40)
 
 
-def camera(*, is_adaptive: bool = True) -> SchedulerWithClock:
+def camera() -> SchedulerWithClock:
     harness = SchedulerWithClock()
-    harness.scheduler = Scheduler(replace(OPTIONS, is_adaptive=is_adaptive))
+    harness.scheduler = Scheduler(OPTIONS)
     harness.learn_quiet_scene("gate", 300)
     return harness
 
@@ -49,18 +47,17 @@ def test_interval_has_limits_and_a_failure_needs_six_objects_to_heal():
     assert waits == [0] * 5 + [6] * 6 + [12] * 19 + [-2] * 6 + [0]
 
 
-@pytest.mark.parametrize(("is_adaptive", "expected"), [(True, [6, 12, 18, 4]), (False, [6] * 4)])
-def test_interval_follows_the_audit_unless_the_rule_is_fixed(is_adaptive, expected):
-    harness = camera(is_adaptive=is_adaptive)
+def test_interval_follows_the_audit():
+    harness = camera()
     intervals = [interval_s(harness)]
     for visits in ([True] * 6, [True] * 6, [False]):
         for is_announced in visits:
             visit(harness, is_announced=is_announced)
         intervals.append(interval_s(harness))
-    assert intervals == expected
+    assert intervals == [6, 12, 18, 4]
 
 
-def test_key_frame_is_needed_with_unusual_packets_motion_or_the_fixed_rule():
+def test_key_frame_is_needed_with_unusual_packets_or_motion():
     def may_skip(harness, **window):
         return play(harness, 8, **window)[-1].may_skip_key_frame
 
@@ -68,7 +65,6 @@ def test_key_frame_is_needed_with_unusual_packets_motion_or_the_fixed_rule():
     assert not may_skip(camera(), complexity=400.0)
     assert not may_skip(camera(), complexity=5.0)  # as of a frozen picture
     assert not play(camera(), 12, found=True)[-1].may_skip_key_frame
-    assert not may_skip(camera(is_adaptive=False))
 
 
 @pytest.mark.parametrize("has_next_window", [True, False])

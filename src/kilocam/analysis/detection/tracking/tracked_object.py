@@ -99,7 +99,7 @@ class TrackedObject:
     appearance: bytes = b""
     missed_us: int = 0
     """Time from its last detection to the last picture in which it was not found."""
-    stay: TimedBox | None = None
+    first_in_place: TimedBox | None = None
     """The object's first box at roughly its present place. Unlike `anchor`, it is kept when a
     person bends or turns."""
     covered_us: int = 0
@@ -223,7 +223,10 @@ class TrackedObject:
 
     def has_stayed(self, duration_us: int) -> bool:
         """Whether this is a person or animal with an event, in place for `duration_us`."""
-        is_long = self.stay is not None and self.at_us - self.stay.at_us >= duration_us
+        is_long = (
+            self.first_in_place is not None
+            and self.at_us - self.first_in_place.at_us >= duration_us
+        )
         return is_long and bool(self.event_id) and self.kind not in (*THING_KINDS, UNKNOWN)
 
     @property
@@ -434,8 +437,11 @@ class TrackedObject:
         self.sightings.append(
             TimedBox(at_us=found.at_us, box=found.box, score=found.score, quality=found.quality)
         )
-        if self.stay is None or covered_share(self.stay.box, found.box) < HIDDEN_SHARE:
-            self.stay = self.sightings[-1]
+        if (
+            self.first_in_place is None
+            or covered_share(self.first_in_place.box, found.box) < HIDDEN_SHARE
+        ):
+            self.first_in_place = self.sightings[-1]
         gain = APPEARANCE_GAIN / 3 if touches_edge(found.box) and self.hits > 3 else APPEARANCE_GAIN
         if self.kind not in THING_KINDS:
             gain = min(gain, max(SETTLED_APPEARANCE_GAIN, 1 / self.hits))
