@@ -1,4 +1,4 @@
-"""Operations on all tenants: apply declared cameras, list assignments, rebuild projections."""
+"""Operations on all tenants: apply declared cameras, and list the cameras to record."""
 
 import logging
 from collections import defaultdict
@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 
 from kilocam.core import CameraKey, group_values, is_partial_outage
-from kilocam.core.database import ControlDatabase, LastKnownRows, Row, Transaction
+from kilocam.core.database import ControlDatabase, LastKnownRows, Row
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.failures import LastingFailure
 from kilocam.core.settings import CameraSettings
@@ -16,17 +16,16 @@ from kilocam.fleet.camera_details import CameraDetails
 from kilocam.fleet.camera_rows import CameraRows
 from kilocam.fleet.erasure import TenantErasure
 from kilocam.fleet.errors import DecryptionFailed, FleetUnavailable, InvalidFleetRequest
-from kilocam.fleet.event_sourcing import map_fleet_errors, update_projections
+from kilocam.fleet.event_sourcing import map_fleet_errors
 from kilocam.fleet.fleet import Fleet, UndeclaredFate
 from kilocam.fleet.keys.address_cipher import AddressCipher
 from kilocam.fleet.keys.keyring import Keyring
 from kilocam.fleet.removed_cameras import may_declare
-from kilocam.fleet.types import DEFAULT_TENANT, Assignment, CameraInput, FleetEvent
+from kilocam.fleet.types import DEFAULT_TENANT, Assignment, CameraInput
 
 _SQL = load_queries("kilocam.fleet")
 
 _log = logging.getLogger(__name__)
-_REBUILD_BATCH = 500
 CONFIG_ACTOR = "configuration file"
 """Actor in the events of declared cameras."""
 
@@ -165,35 +164,6 @@ class FleetControl:
                 hosts = connected_hosts(off.url, off.detect_url)
                 places[off.key] = CameraHosts(off.key, hosts, off.restricted)
         return Assignments(cameras=tuple(cameras), paused=paused, paused_places=places)
-
-    async def rebuild(self) -> int:
-        """Rebuild tenants, cameras, tokens and rules from the event store; return the event count.
-
-        Each shard takes one transaction. Readers see no partial result, and writers wait.
-        """
-        count = 0
-        with map_fleet_errors():
-            for location in await self._control.schema_locations():
-                async with self._control.all_tenants(location) as transaction:
-                    count += await _rebuild(transaction)
-        return count
-
-
-async def _rebuild(transaction: Transaction) -> int:
-    for statement in (
-        "hold_projections",
-        "clear_tenants",
-        "clear_cameras",
-        "clear_tokens",
-        "clear_rules",
-    ):
-        await transaction.execute(_SQL[statement])
-    count, last = 0, 0
-    while rows := await transaction.fetch(_SQL["events_after"], last, _REBUILD_BATCH):
-        for row in rows:
-            await update_projections(transaction, FleetEvent(**row))
-        count, last = count + len(rows), rows[-1]["id"]
-    return count
 
 
 def _input(camera: CameraSettings) -> CameraInput:

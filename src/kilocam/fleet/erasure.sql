@@ -32,7 +32,7 @@ with keys as (delete from kilocam.footage_key where tenant = $1),
 insert into kilocam.erased_tenant (tenant, cameras) values ($1, $2) on conflict do nothing;
 
 -- name: stop_cameras
--- Ends recording at once, and removes what a rebuild would make the cameras of.
+-- Ends recording at once, and removes the history of the cameras.
 with history as (delete from fleet_event where tenant = $1)
 delete from camera where tenant = $1;
 

@@ -1,7 +1,6 @@
 """Appends events to the event store and updates the projections, in one transaction.
 
-Only `update_projections` writes the tables. It runs for each new event, and when the tables are
-rebuilt, so both give the same result.
+Only `update_projections` writes the tables.
 """
 
 from collections.abc import AsyncIterator, Iterator, Mapping

@@ -8,31 +8,6 @@ returning id, at as at_us;
 -- The newest version of an aggregate; 0 if it has no events.
 select coalesce(max(version), 0) from fleet_event where tenant = $1 and aggregate = $2;
 
--- name: events_after
--- Events of all tenants in the order they happened; control rebuilds projections from them.
-select id, tenant, aggregate, version, kind, data, actor, at as at_us from fleet_event
-where id > $1 order by id limit $2;
-
--- name: hold_projections
--- Lock the projections while they are rebuilt.
-lock table tenant, camera, token, rule in exclusive mode;
-
--- name: clear_tenants
--- Part of rebuilding.
-delete from tenant;
-
--- name: clear_cameras
--- Part of rebuilding.
-delete from camera;
-
--- name: clear_tokens
--- Part of rebuilding.
-delete from token;
-
--- name: clear_rules
--- Part of rebuilding.
-delete from rule;
-
 -- name: put_tenant
 -- Projection of tenant_added.
 insert into tenant (tenant, id, name, created) values ($1, $2, $3, $4);

@@ -38,13 +38,12 @@ async def test_analyst_reads_weights_of_new_tenants(env: FleetFixture) -> None:
     assert [weights.weight_of(key) for key in (GATE, CameraKey("shop", "gate"))] == [1.0, 1.5]
 
 
-async def test_weight_survives_other_changes_and_a_rebuild(env: FleetFixture) -> None:
+async def test_weight_survives_other_changes(env: FleetFixture) -> None:
     await env.fleet.add_camera("default", replace(INPUT, weight=2.5), actor="a")
     changed = await env.fleet.update_camera(
         "default", "gate", CameraChange(enabled=False), actor="a"
     )
     assert changed.weight == 2.5
-    await env.control.rebuild()
     assert (await env.fleet.camera("default", "gate")).weight == 2.5
 
 

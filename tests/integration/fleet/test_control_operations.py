@@ -1,4 +1,4 @@
-"""Declared cameras, rebuilding of projections, published events."""
+"""Declared cameras, published events."""
 
 from collections import Counter
 from pathlib import Path
@@ -18,7 +18,6 @@ from kilocam.fleet import (
     FleetConflict,
     FleetControl,
     Keyring,
-    Role,
 )
 from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.removed_cameras import list_recordable_cameras, store_removed_cameras
@@ -80,32 +79,6 @@ async def test_declared_camera_cannot_be_changed_by_the_api(env: FleetFixture) -
         await env.fleet.update_camera("default", "gate", CameraChange(enabled=False), actor="a")
     with pytest.raises(FleetConflict, match=line):
         await env.fleet.remove_camera("default", "gate", actor="a")
-
-
-async def test_rebuild_gives_the_same_projections(env: FleetFixture) -> None:
-    await env.control.apply_declared([declared("gate"), declared("till", tenant="shop")])
-    await env.control.apply_declared([declared("gate", URL + "2")])
-    await env.fleet.add_camera("default", CameraInput(id="mine", url=URL), actor="a")
-    await env.fleet.update_camera("default", "mine", CameraChange(keep_us=5), actor="a")
-    made = await env.fleet.tokens.create("shop", Role.VIEWER, actor="a")
-    await env.fleet.tokens.revoke("shop", made.token.id, actor="a")
-
-    async def everything() -> list[str]:
-        async with env.control_database.all_tenants() as transaction:
-            return [
-                row["row"]
-                for table in ("tenant", "camera", "token")
-                for row in await transaction.fetch(
-                    f"select to_jsonb(t)::text as row from {table} t order by tenant, id"
-                )
-            ]
-
-    before = await everything()
-    async with env.control_database.all_tenants() as transaction:
-        await transaction.execute("update camera set url = 'rtsp://wrong/', enabled = false")
-        await transaction.execute("delete from tenant")
-    assert await env.control.rebuild() == 10
-    assert await everything() == before
 
 
 async def test_published_events_have_no_secrets(env: FleetFixture) -> None:

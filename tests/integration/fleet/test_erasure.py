@@ -102,7 +102,6 @@ async def test_only_the_name_and_camera_ids_stay_of_a_tenant(env: FleetFixture) 
     before, erasure = await tables_with(env, "acme"), TenantErasure(env.control_database)
     for _ in range(2):
         order = await erasure.erase("other", settle_s=3600)
-    await env.control.rebuild()
     assert [camera.tenant for camera in (await env.control.assignments()).cameras] == ["acme"]
     assert await erasure.erased_tenants() == {"other": ["door", "old"]}
     assert await OperationStore(env.database).due("home", [order.kind]) == []

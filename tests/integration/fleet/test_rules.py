@@ -128,16 +128,13 @@ async def test_unreadable_rules_are_ignored(
         assert await load_camera_rules(transaction, "default", "gate") == []  # another tenant's
 
 
-async def test_rebuild_gives_the_same_rules(env: FleetFixture) -> None:
+async def test_changed_rule_stays_and_removed_rule_goes(env: FleetFixture) -> None:
     await with_camera(env)
     await env.fleet.rules.put("default", "gate", "hall", HALL, actor="a")
     await env.fleet.rules.put("default", "gate", "gone", LINE, actor="a")
     await env.fleet.rules.put("default", "gate", "hall", {**HALL, "classes": ["car"]}, actor="a")
     await env.fleet.rules.remove("default", "gate", "gone", actor="a")
-    before = await env.fleet.rules.rules("default", "gate")
-    await env.control.rebuild()
-    assert await env.fleet.rules.rules("default", "gate") == before
-    assert [rule.name for rule in before] == ["hall"]
+    assert [rule.name for rule in await env.fleet.rules.rules("default", "gate")] == ["hall"]
 
 
 async def test_rules_apply_again_when_a_camera_is_added_again(env: FleetFixture) -> None:
