@@ -1,4 +1,4 @@
-"""Faults in small drawn pictures; `bench.camera_health` has encoded ones."""
+"""Faults in small drawn pictures."""
 
 import numpy as np
 import pytest
