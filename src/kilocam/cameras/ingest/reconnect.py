@@ -12,6 +12,7 @@ from random import Random
 
 from kilocam.cameras.ingest.errors import ConnectFailed, EndlessGarbage
 from kilocam.core import Clock, GapCause
+from kilocam.core.retry import backoff
 
 HANDSHAKES_PER_HOST = 50
 HANDSHAKES_PER_SECOND = 500
@@ -32,10 +33,10 @@ def backoff_s(failures: int, cause: GapCause, random: Random) -> float:
     """Random delay in seconds after `failures` failures in a row, the last one with `cause`."""
     max_delay_s = LONG_BACKOFF_S.get(cause)
     if max_delay_s is not None:
-        return random.uniform(max_delay_s / 2, max_delay_s)
+        return backoff(1, max_delay_s, max_delay_s, random)
     if cause is GapCause.SILENT:  # the camera was silent for 10 s or more already
         failures = 0
-    return random.uniform(0, min(CAP_S, BASE_S * 2.0 ** min(failures, 10)))
+    return backoff(failures + 1, BASE_S, CAP_S, random, jitter=1)
 
 
 def failures_after_session(
