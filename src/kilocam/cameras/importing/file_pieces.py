@@ -6,7 +6,6 @@ from pathlib import Path
 from typing import BinaryIO
 
 from kilocam.cameras.importing.file_packets import FilePacketizer
-from kilocam.cameras.ingest.activity.frame_complexity import ComplexitySampler
 from kilocam.cameras.ingest.packet_scanner import MAX_PIECE_S, PieceScanner, activity_meter_for
 from kilocam.core import MAX_PAUSE_US, CameraKey, CameraSession, Piece, PieceFlag
 from kilocam.core.types.footage import FILE_SOURCE
@@ -81,7 +80,7 @@ class _PieceCutter:
     def __init__(self, session: CameraSession, packetizer: FilePacketizer) -> None:
         self._session, self._packetizer = session, packetizer
         video = session.tracks[0]
-        if isinstance(meter := activity_meter_for(video), ComplexitySampler):
+        if meter := activity_meter_for(video):
             meter.samples_all = True  # a few frames of a long GOP show only which are B-frames
         self._scanner = PieceScanner(
             reference=video.rtp_channel,
