@@ -4,6 +4,7 @@ It is a process of its own, because checks load models and may wait for a disk t
 request comes on standard input, and each result is a line of JSON.
 """
 
+import gc
 import json
 import os
 import sys
@@ -12,11 +13,9 @@ from dataclasses import asdict, replace
 from pathlib import Path
 
 from kilocam.cli.check_result import CheckResult
-from kilocam.cli.doctor import examine_form, examine_key
-from kilocam.cli.doctor_network import examine_mail
 from kilocam.cli.settings_check import check_settings
 from kilocam.core import ConfigError
-from kilocam.core.settings.forms import form_keys
+from kilocam.core.settings.forms import FormName, form_keys
 from kilocam.core.types.store_url import parse_store_url
 from kilocam.recording.log import DiskIdentities, prepare_paths
 from kilocam.recording.log.file_names import unusable_path_error
@@ -50,12 +49,21 @@ def find_obstacles(installation: Installation, keys: Collection[str]) -> Iterato
     except ConfigError as error:
         yield CheckResult(name=key, ok=False, text=str(error))
     if (llm := installation.settings.llm).base_url and {"llm.api_key", "llm.base_url"} & {*keys}:
+        from kilocam.cli.doctor import examine_key  # slow to import
+
         yield from (replace(e, name="llm.api_key") for e in [examine_key(llm)] if not e.ok)
     guarded = {check: key for key, check in _GUARDED.items() if key in keys}
     forms = {form_keys()[key] for key in guarded.values()}
     for form in forms if _store_folder(installation) else forms - {"store"}:  # S3 may come later
-        failed = (e for e in examine_form(form, installation) if not e.ok and e.name in guarded)
+        failed = (e for e in _examine(form, installation) if not e.ok and e.name in guarded)
         yield from (replace(each, name=guarded[each.name]) for each in failed)
+
+
+def _examine(form: FormName, installation: Installation) -> Iterator[CheckResult]:
+    """The checks of a form. Most changes need none, and importing them doubles the wait."""
+    from kilocam.cli.doctor import examine_form
+
+    return examine_form(form, installation)
 
 
 def _store_folder(installation: Installation) -> Path | None:
@@ -93,13 +101,16 @@ def main() -> None:
     os.nice(_NICE)
     installation, form = Installation.from_json(request["config"]), request["form"]
     if form == "mail":
+        from kilocam.cli.doctor_network import examine_mail
+
         results = examine_mail(installation.settings, sends=True)
     elif form:
-        results = examine_form(form, installation)
+        results = _examine(form, installation)
     else:
         results = find_obstacles(installation, request["keys"])
     for each in results:
         print(json.dumps(asdict(each)), flush=True)  # noqa: T201 - the API reads it
+    gc.freeze()  # the API waits for the exit, which would search all modules for garbage
 
 
 if __name__ == "__main__":
