@@ -45,6 +45,7 @@ LONGEST = (
     "walks",
     "tests/acceptance/test_enrichment_search.py",
     "tests/released/test_region_releases.py",
+    "tests/released/test_machine_releases.py",
     "tests/acceptance/test_large_machine.py",
     "import",
     "tests/acceptance/test_site_link.py",

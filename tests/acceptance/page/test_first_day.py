@@ -4,6 +4,7 @@ With KILOCAM_PICTURES=FOLDER, each step leaves a picture there, as in docs/tutor
 """
 
 import json
+import os
 import re
 import subprocess
 from contextlib import ExitStack
@@ -47,27 +48,11 @@ def empty_kilocam(monkeypatch):
 
         up = start("up", "--data", folder / "data", "--http", "127.0.0.1:0")
         film = folder / "street.mp4"
-        subprocess.run(
-            [
-                "ffmpeg",
-                "-v",
-                "error",
-                "-i",
-                DemoFootage.find(cache_directory()).outdoor[0],
-                "-t",
-                "30",
-                "-vf",
-                "scale=512:-2",
-                "-g",
-                "5",
-                "-bf",
-                "0",
-                "-preset",
-                "veryfast",
-                film,
-            ],
-            check=True,
-        )
+        # The browser decodes and paints with the CPU, and each key frame is analysed and stored.
+        width = 512 if "KILOCAM_PICTURES" in os.environ else 320
+        options = f"-t 30 -vf scale={width}:-2 -g 10 -bf 0 -preset veryfast".split()
+        street = DemoFootage.find(cache_directory()).outdoor[0]
+        subprocess.run(["ffmpeg", "-v", "error", "-i", street, *options, film], check=True)
         cameras = start(
             "simulate", film, "--cameras=2", "--port=0", "--user=me", "--password=p@ss/word"
         )
