@@ -60,3 +60,10 @@ def test_changelog_and_chart_have_the_version_of_the_program() -> None:
     of_chart, of_program = re.findall(r'^(?:version|appVersion): "?([^"\n]+)', chart, re.M)
     assert of_program == __version__
     assert of_chart == __version__.replace(".dev", "-dev")  # Helm wants SemVer
+
+
+def test_manual_names_releases_only_on_the_upgrade_page() -> None:
+    releases = re.findall(r"^## (.+)", (ROOT / "CHANGELOG.md").read_text(), re.M)
+    number = re.compile(rf"(?<![\d.])({'|'.join(map(re.escape, releases))})(?!\.?\d)")
+    pages = [ROOT / "README.md", *ROOT.glob("docs/**/*.md")]
+    assert [page.name for page in pages if number.search(page.read_text())] == ["upgrade.md"]
