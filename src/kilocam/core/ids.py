@@ -99,7 +99,7 @@ def make_timed_id(at_us: int, name: bytes, source: EventSource = EventSource.ANA
 
 
 MAX_BEFORE_ID_US = 7_200_000_000
-"""An event begins at most so long before the time in its id. A backlog is analysed newest first,
+"""An event begins at most this time before the time in its id. A backlog is analysed newest first,
 so earlier windows continue the events of later ones."""
 
 

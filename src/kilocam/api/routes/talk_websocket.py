@@ -29,7 +29,7 @@ from kilocam.sites.forwarding.talk import SiteSpeaker, open_site_speaker
 MAX_TALK_S = 120.0
 """A stuck key must not leave a microphone on."""
 MAX_SILENCE_S = 5.0
-"""A client that sends nothing for so long frees the speaker."""
+"""A client that sends no audio for this time loses the speaker, so that others can talk."""
 TURN_WAIT_S = 2.0
 """The end of the previous sentence may still be playing."""
 _MAX_TALKS = 50

@@ -40,7 +40,8 @@ _HELD_S = 5.0
 _FIRST_WAIT_S = 0.5
 _QUICK_TRY_COUNT = 2
 _MAX_LIFETIME_S = 600
-"""Asked for when renewing. For so long, a camera collects the detections of an outage."""
+"""The lifetime asked for when a subscription is renewed. During an outage, the camera collects its
+detections for this time."""
 _MAX_BACKLOG_PULLS = 50
 STATES_EVERY_S = 15.0
 _MAX_DETECTOR_COUNT = 1024

@@ -49,7 +49,7 @@ async def run_simulator(
         announce: called once, when the cameras are ready.
         onvif: gives each camera a sub stream and an ONVIF device.
         transports: what the port serves; by default plain RTSP over TCP.
-        gather_s: a frame waits so long for the next ones, which saves the simulator's time.
+        gather_s: seconds that a frame waits to be sent with the next ones, to save CPU time.
 
     Raises:
         ConfigError: a file cannot be read.

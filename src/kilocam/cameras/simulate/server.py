@@ -54,7 +54,7 @@ class Simulator:
     ) -> None:
         """`ledger` knows of the data that had arrived `sample_s` ago; `save` is up to date.
 
-        With `gather_s`, a block waits so long and is sent with those that became due meanwhile.
+        A block waits `gather_s` seconds, and is sent with those that became due meanwhile.
         """
         self.gather_s = gather_s
         self.sample_s = sample_s

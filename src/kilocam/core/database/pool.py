@@ -35,7 +35,7 @@ _IDLE_IN_TRANSACTION_MS = 60_000
 _KEEP_IDLE_S = 20.0
 """Each connection is a process of some megabytes in the server, and a burst opens many."""
 _PROMPT_CONNECTIONS = 2
-"""So many are opened without a wait."""
+"""Up to this number of connections are opened at once, without waiting for `grow_after_s`."""
 _ROLLBACK_S = 1.0
 _PROBE_EVERY_S = 0.5
 """Interval between attempts to connect while the database is unavailable."""
@@ -47,7 +47,8 @@ class PoolLimits:
 
     connections: int = 8
     grow_after_s: float = 0.0
-    """So long a caller waits for a connection that is in use, before it opens a further one."""
+    """How long a caller waits for a connection in use to become free, before it opens another
+    one."""
     free_place_s: float = 5.0
     connect_s: float = 3.0
     begin_s: float = 3.0

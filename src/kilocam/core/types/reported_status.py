@@ -8,7 +8,7 @@ from kilocam.core.ids import CameraKey
 from kilocam.core.units import SECOND_US
 
 OFFLINE_AFTER_US = 30 * SECOND_US
-"""A camera without video for so long is offline. A reconnect or a restart takes less."""
+"""A camera without video for this time counts as offline. A reconnect or a restart takes less."""
 
 UNREPORTED = "no recorder has reported it yet"
 """Reason for the state `unknown`."""

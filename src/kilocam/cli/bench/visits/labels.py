@@ -63,7 +63,7 @@ class LabelledVisit(_Labels):
     area: _Area = (0.0, 0.0, 1.0, 1.0)
     """Where the middle of the visitor is."""
     early: _Seconds = 0.0
-    """So long before `first`, the visitor is partly visible."""
+    """Seconds before `first` in which the visitor is already partly visible."""
     also: tuple[_Kind, ...] = ()
     """Further kinds that are right, such as `cycle` for a cyclist."""
     optional: bool = False
