@@ -8,7 +8,6 @@ may arrive twice. A delayed request may arrive after its repetition, so all are 
 import asyncio
 import gzip
 import json
-import logging
 from collections.abc import Mapping
 from contextlib import suppress
 from email.utils import parsedate_to_datetime
@@ -21,6 +20,7 @@ from kilocam.alerts.outputs.errors import OutputRefused, OutputUnavailable, Remo
 from kilocam.alerts.outputs.webhook import ANSWER_S, CONNECT_S, PERMANENT_STATUSES
 from kilocam.core import Clock, parse_retry_after
 from kilocam.core.background import wait_for_event
+from kilocam.core.network.http_clients import open_async_client
 from kilocam.core.settings import EdgeSettings
 from kilocam.sites.bandwidth import MIN_PART_BYTES, PART_S, BandwidthLimiter
 from kilocam.sites.central_route import CentralRoute
@@ -62,16 +62,12 @@ class CentralClient:
         await self._disconnect()
 
     def _open_client(self) -> httpx2.AsyncClient:
-        logging.getLogger("httpx2").setLevel(logging.WARNING)  # INFO has a line for each request
-        settings, context = self._settings, self.route.load_context()
-        to_proxy = context if self.route.has_tls_proxy else None
-        return httpx2.AsyncClient(
-            base_url=settings.centre,
-            headers={"User-Agent": "kilocam", "Authorization": f"Bearer {settings.token}"},
-            timeout=httpx2.Timeout(ANSWER_S, connect=CONNECT_S),
-            trust_env=False,  # only a proxy that is named for this link
-            proxy=httpx2.Proxy(settings.proxy, ssl_context=to_proxy) if settings.proxy else None,
-            verify=context,
+        return open_async_client(
+            self.route.load_context(),
+            httpx2.Timeout(ANSWER_S, connect=CONNECT_S),
+            proxy=self._settings.proxy,
+            headers={"Authorization": f"Bearer {self._settings.token}"},
+            base_url=self._settings.centre,
         )
 
     async def _disconnect(self) -> None:

@@ -1,4 +1,4 @@
-"""Keeping and exporting as operations. `bench/operations.py` kills and freezes real processes."""
+"""Keeping and exporting as operations."""
 
 import asyncio
 import hashlib
