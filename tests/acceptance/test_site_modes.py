@@ -63,7 +63,7 @@ def health_says(server, words):
 @pytest.mark.parametrize("mode", ["", 'allow = "view"\nevents = "stay"\n'], ids=["site", "region"])
 def test_site_that_is_too_old_is_refused(tmp_path, centre, edge, mode):
     python = released_python(COMMITS[TOO_OLD], tmp_path)
-    with running_kilocam(cameras=1, extra=edge + mode, roles="edge", python=python) as site:
+    with running_kilocam(cameras=1, extra=edge + mode, python=python) as site:
         site.wait_ready()
         for server in (centre, site):
             wait_until(partial(health_says, server, REFUSAL), 180, "the refusal in Health")
