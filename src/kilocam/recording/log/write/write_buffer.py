@@ -6,7 +6,7 @@ durable position, because both move to another disk at the same moment if this o
 
 import threading
 from collections import deque
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from operator import itemgetter
 from typing import NamedTuple
 
@@ -36,17 +36,22 @@ class BufferedCamera:
         """End of the newest written footage or gap."""
 
 
-@dataclass(slots=True)
 class PendingRecord:
     """A piece or gap to store. `packed` is None for a gap outside of a session.
 
-    Neither frozen nor a named tuple: both are slower, and each piece has one.
+    A plain class, which compiles to a small C structure; each piece has one.
     """
 
-    camera: BufferedCamera
-    packed: PackedSession | None
-    sequence: int
-    value: Piece | Gap
+    __slots__ = ("camera", "packed", "sequence", "value")
+
+    def __init__(
+        self,
+        camera: BufferedCamera,
+        packed: PackedSession | None,
+        sequence: int,
+        value: Piece | Gap,
+    ) -> None:
+        self.camera, self.packed, self.sequence, self.value = camera, packed, sequence, value
 
     @property
     def payload(self) -> bytes:
