@@ -10,7 +10,6 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from kilocam.analysis import SchedulerOptions, StageCount
-from kilocam.analysis.analysis_runner import plan_task
 from kilocam.analysis.detection.detector import SsdliteDetector
 from kilocam.analysis.detection.footage_analyser import FootageAnalyser
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, WindowFindings
@@ -19,6 +18,7 @@ from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.scheduling.miss_rate import is_sampled
 from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import ScheduledWindow
+from kilocam.analysis.window_tasks import plan_task
 from kilocam.cli.bench.looped_windows import LoopedWindows
 from kilocam.cli.bench.quality.scenes import LabelledScene
 from kilocam.core import CameraKey, GopRef, wilson_interval

@@ -15,8 +15,8 @@ from testlib.large_models import large_models_directory
 from kilocam.analysis.enrichments.embeddings.text_model import TextEmbedder
 from kilocam.analysis.enrichments.embeddings.types import TextEmbeddingTask
 from kilocam.analysis.enrichments.parcels import classifier
-from kilocam.analysis.enrichments.strong_look import crop_classifier
-from kilocam.analysis.enrichments.strong_look.crop_classifier import CLASS_TEXTS, VECTORS_FILE
+from kilocam.analysis.enrichments.second_detector import crop_classifier
+from kilocam.analysis.enrichments.second_detector.crop_classifier import CLASS_TEXTS, VECTORS_FILE
 from kilocam.analysis.models.manifest import ModelManifest, load_model
 from kilocam.events.kinds.analysis_results import Vector
 from kilocam.events.kinds.model_states import DESCRIPTION_MODEL

@@ -83,7 +83,7 @@ class AnalysisSummary:
 class AnalysisObserver(Protocol):
     """Receives the results of live analysis. Its methods must return at once."""
 
-    def looked(self, summary: AnalysisSummary) -> None:
+    def on_analysed(self, summary: AnalysisSummary) -> None:
         """A live window was analysed. Windows from the backlog are not reported."""
 
     def dropped(self, partition: int) -> None:

@@ -35,13 +35,15 @@ from kilocam.media.codecs.hwaccel import DecoderSelector, device_decoder
 from kilocam.media.rtsp import AccessUnit, AccessUnitReader, UnitKind
 
 type EncodedPicture = tuple[Sample, PictureFormat]
-"""A picture before decoding. The times of its sample are microseconds of wall time."""
+"""One compressed frame with its format. The sample's times are microseconds of wall time."""
 _MIN_DEVICE_BYTES = 60_000
-"""A smaller key frame takes only a few milliseconds in software."""
+"""Smaller key frames are not sent to a hardware decoder: software needs only milliseconds for
+them."""
 _RESIDUAL_CHOICE = 9
-"""The frame for a window's residual is chosen among this number of its first predicted frames."""
+"""The frame for a residual is chosen among this number of predicted frames at a window's start."""
 _MIN_RESIDUAL_SHARE = 0.25
-"""A frame with a smaller share of the largest one's bytes may only repeat a picture."""
+"""A frame with less than this share of the largest candidate's bytes is not chosen for a residual.
+It may only repeat the picture before it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,12 +55,12 @@ class StoredPicture:
 
     @property
     def width(self) -> int:
-        """In square pixels."""
+        """Width in square pixels, as the picture is displayed."""
         return self.decoded.display_size[0]
 
     @property
     def height(self) -> int:
-        """In square pixels."""
+        """Height in square pixels, as the picture is displayed."""
         return self.decoded.display_size[1]
 
     def rgb(self, width: int, height: int) -> NDArray[np.uint8]:
@@ -137,7 +139,10 @@ class PictureReader:
     def residuals(
         self, footage: Iterable[tuple[CameraSession, Piece]], every_us: int
     ) -> Iterator[tuple[int, NDArray[np.uint8]]]:
-        """Yield a time and a residual every `every_us`. B-frames hold too little for that."""
+        """Yield the time and residual of a predicted frame every `every_us`.
+
+        B-frames are left out, because they hold too little of the motion.
+        """
         due_us = newest_us = 0
         for sample, entry in _encoded_pictures(footage):
             is_due, newest_us = sample.pts >= max(due_us, newest_us), max(newest_us, sample.pts)
@@ -183,7 +188,9 @@ def _run_until(encoded: Iterator[EncodedPicture], at_us: int) -> list[EncodedPic
 
 
 def _cheap_frame(frames: list[EncodedPicture]) -> EncodedPicture | None:
-    """Choose the smallest frame that does more than repeat the picture before it.
+    """Choose the smallest frame that is large enough to hold a new picture.
+
+    The first frame is avoided, because it also refines its key frame, which looks like motion.
 
     The first frame is avoided: it also refines the key frame, which looks like motion.
     """

@@ -22,7 +22,8 @@ TEMPORARY_ERRORS = (KilocamError, OSError, TimeoutError)
 MAX_ATTEMPTS = 5
 """Attempts to store optional results, which are lost after that."""
 _PARTIAL_WAIT_S = 0.02
-"""The wait if only one shard is away: the work of other tenants stands in the same queues."""
+"""The wait after a failure of only one shard. It is short, because the work of other tenants waits
+behind it."""
 _FOOTAGE_GRACE_EVERY_S = 60.0
 SLOW_S = 0.05
 """An attempt that takes longer counts as a wait."""

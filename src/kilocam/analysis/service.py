@@ -46,20 +46,23 @@ from kilocam.events.kinds.analysis_results import SkipReason, StageCount
 
 _log = logging.getLogger(__name__)
 
-EXTRA_TASKS, EXTRA_TASKS_PER_BATCH = 4, 2
-"""Additional analyses, which wait for a worker or for their key frame."""
+EXTRA_TASKS = 4
+"""At least this number of analyses may be under way beyond those that the workers have. They wait
+for a worker or for their key frame."""
+EXTRA_TASKS_PER_BATCH = 2
+"""With many workers, the number of such waiting analyses for each batch that the workers hold."""
 WORK_AHEAD_US = 60_000
-"""Cheap analyses begin together, up to so much time in each batch of a worker. An urgent window
-waits for the batches that have begun."""
+"""Cheap analyses are started together, up to this worker time in one batch. Longer batches would
+delay an urgent window, which waits for those that have begun."""
 MAX_AHEAD = 16
-"""The same limit as a number of analyses."""
+"""The most analyses that are started together for one batch of a worker."""
 MAX_STORING = 64
-"""No analysis begins while so many results are being written."""
+"""No new analysis begins while this number of results is being written."""
 MIN_WAIT_S = 0.05
 """Quiet cameras that become due within this time are analysed together."""
 _MEASURE_LOAD_S = 1.0
 RECOUNT_US = 2_500
-"""For each camera, the time until the backlog is counted again."""
+"""The backlog is counted at most once in this time multiplied by the number of cameras."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -68,20 +71,20 @@ class AnalysisStatus:
 
     cameras: int
     windows: Counter[str]
-    """`offered`, `looked` (analysed), `pending`, and `skipped_...` by reason."""
+    """Numbers of windows: `offered`, `looked` (analysed), `pending`, and `skipped_<reason>`."""
     stages: Mapping[str, StageCount]
-    gate_level: float
+    threshold_level: float
     """Share of quiet windows below the activity thresholds; it rises when time is short."""
     key_frames_only: bool
     """Only key frames are analysed, because time is short."""
     effort: Effort
-    """The present step."""
+    """The step of effort at which windows are analysed now."""
     miss_rate: tuple[float, float]
     """Bounds of the recent share of windows with motion that were skipped as quiet."""
     whole_windows: int
-    """Windows that were analysed whole after their key frame."""
+    """Number of windows of which further pictures were analysed and stored after the key frame."""
     retries: Mapping[str, int]
-    """Number of repeated calls, by their name."""
+    """Number of calls that failed and were repeated, by the name of the operation."""
     last_error: str
     """Error of the last analyses if several in a row failed; else empty."""
 
@@ -98,14 +101,14 @@ class AnalysisService:
         options: AnalysisOptions,
         clock: Clock,
         learnt: Mapping[CameraKey, ActivityBaseline] = MappingProxyType({}),
-        companions: Sequence[AnalysisObserver] = (),
+        observers: Sequence[AnalysisObserver] = (),
         states: DetectionStateStore | None = None,
         decoders: HardwareDecoders | None = None,
     ) -> None:
         self._source = source
         self._options = options
         self._clock = clock
-        self._observers = companions
+        self._observers = observers
         self._scheduler = Scheduler(options.scheduler, learnt)
         self._states = states or DetectionStateStore()
         self._decoders = decoders or HardwareDecoders()
@@ -132,7 +135,7 @@ class AnalysisService:
         self._running: Counter[int] = Counter()
         self._analysing: Counter[WindowQueue] = Counter()
         self._cost_us: Counter[WindowQueue] = Counter()
-        """Since the load was last measured."""
+        """Worker time spent on each queue since the load was last measured."""
         self._storing_count = 0
         self._backlog, self._backlog_counted_us = (0, 0), 0
         self._wake = asyncio.Event()
@@ -159,7 +162,7 @@ class AnalysisService:
             cameras=self._scheduler.cameras,
             windows=self._scheduler.totals,
             stages=self._writer.stages,
-            gate_level=self._scheduler.gate_level,
+            threshold_level=self._scheduler.threshold_level,
             key_frames_only=self._scheduler.key_frames_only,
             effort=self._scheduler.effort,
             miss_rate=self._scheduler.miss_rate,
@@ -169,7 +172,7 @@ class AnalysisService:
         )
 
     def effort_report(self) -> EffortReport:
-        """How closely the cameras of the leased partitions are watched."""
+        """The step of effort and the failing cameras of this process, for the web UI."""
         return EffortReport(
             effort=self._scheduler.effort,
             highest=self._options.scheduler.effort,
@@ -179,7 +182,7 @@ class AnalysisService:
         )
 
     def recheck_duty(self, key: CameraKey) -> None:
-        """A camera's own detections have changed, which may make its newest window urgent."""
+        """Call this when a camera's built-in detector reports; a window may become urgent."""
         self._scheduler.recheck_duty(key)
         self._wake.set()
 
@@ -288,7 +291,10 @@ class AnalysisService:
                 await self._wake.wait()
 
     async def _measure_load(self) -> None:
-        """The backlog takes whatever time is idle, so its part of the time is no load."""
+        """Tell the scheduler each second how busy the workers are with live analysis.
+
+        Backlog work is left out, because it takes whatever time is idle.
+        """
         options, effort = self._options, self._scheduler.effort
         while True:
             busy_s, began_us = options.busy_s(), self._clock.monotonic_us()
@@ -378,4 +384,4 @@ class AnalysisService:
             key_frames_only=self._scheduler.key_frames_only,
         )
         for observer in self._observers:
-            observer.looked(summary)
+            observer.on_analysed(summary)

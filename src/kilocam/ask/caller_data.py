@@ -404,9 +404,9 @@ class CallerData:
             with self._request(), child_span(name):
                 yield summary
         except ToolRefused as error:
-            self._report_step(Step(did=name, given=given, came=f"refused: {error}"[:300]))
+            self._report_step(Step(action=name, arguments=given, result=f"refused: {error}"[:300]))
             raise
-        self._report_step(Step(did=name, given=given, came=summary.text))
+        self._report_step(Step(action=name, arguments=given, result=summary.text))
 
     @contextmanager
     def _request(self) -> Iterator[None]:

@@ -154,7 +154,7 @@ class QuestionReader:
                 parser.context = replace(parser.context, now_us=now_us)
                 plan = await self._parse()
         except InvalidEventRequest as error:
-            self._finder.report_step(Step(did="read", came="the grammar cannot read this"))
+            self._finder.report_step(Step(action="read", result="the grammar cannot read this"))
             is_final = isinstance(error, ImpossibleQuestion | UnclearQuestion)
             if is_final or (plan := await self._ask_model()) is None:
                 raise
@@ -262,11 +262,13 @@ class QuestionReader:
         if not (name := model.chat.name()):
             self.missing_model = LANGUAGE_MODEL
             return None
-        finder.report_step(Step(did="model", came=f"{name} rewords the question"))
+        finder.report_step(Step(action="model", result=f"{name} rewords the question"))
         try:
             plan = await self._reword(model)
         except (UnusableRewording, InvalidEventRequest, LlmError, TimeoutError) as error:
-            finder.report_step(Step(did="read", came=f"no plan from the model: {_cause(error)}"))
+            finder.report_step(
+                Step(action="read", result=f"no plan from the model: {_cause(error)}")
+            )
             if isinstance(error, LlmError | TimeoutError):
                 self.note = translate(
                     "The language model gave no answer. Try again, or look at Health."

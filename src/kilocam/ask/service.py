@@ -20,12 +20,7 @@ from kilocam.ask.answers.misheard_speech import find_as_speech
 from kilocam.ask.caller_data import MAX_READS, CallerData, OpenData, ToolRefused, TooManyCalls
 from kilocam.ask.conversation.loop import ConnectedModel, Conversation
 from kilocam.ask.conversation.reply import make_reply
-from kilocam.ask.headline import (
-    Doubt,
-    collect_marks,
-    divide_reply,
-    mark_doubt,
-)
+from kilocam.ask.headline import Doubt, collect_marks, divide_reply, mark_doubt
 from kilocam.ask.plan import EXAMPLES, QuestionPlan
 from kilocam.ask.planner import run_plan
 from kilocam.ask.public_plan import to_public
@@ -34,9 +29,7 @@ from kilocam.ask.reading.rewording import RewordingModel
 from kilocam.ask.text_format import join_parts, use_camera_names, use_timezone, use_zone_titles
 from kilocam.ask.tools import Toolbox
 from kilocam.ask.types import BUILT_IN, Question, Reply, ReportStep, Step
-from kilocam.ask.wording.event_text import (
-    english_or,
-)
+from kilocam.ask.wording.event_text import english_or
 from kilocam.ask.wording.region_text import add_silent_regions
 from kilocam.core import Clock, SystemClock
 from kilocam.core.languages import ENGLISH, current_language, translate, use_language
@@ -111,7 +104,7 @@ class AskService:
         language = question.language or self._language
 
         def report(step: Step) -> None:
-            add_span_event("step", {"kilocam.step": step.did})
+            add_span_event("step", {"kilocam.step": step.action})
             report_step(step)
 
         connected = self._connected if question.plan is None else None
@@ -280,7 +273,7 @@ class AskService:
 
     async def _run(self, plan: QuestionPlan, finder: EventFinder, sentence: str) -> Reply:
         given = to_public(plan).model_dump(mode="json", by_alias=True, exclude_defaults=True)
-        finder.report_step(Step(did="read", given=given, came=f"wanted: {plan.intent}"))
+        finder.report_step(Step(action="read", arguments=given, result=f"wanted: {plan.intent}"))
         sides = [side.cameras or finder.names for side in (plan, plan.versus) if side]
         # The event that a plan names, and those like it, may be of any camera.
         finder.data.focus(finder.names if plan.event else list(dict.fromkeys(chain(*sides))))

@@ -41,10 +41,10 @@ class Question:
 class Step:
     """One step towards an answer."""
 
-    did: str
+    action: str
     """The endpoint, or `read`, `wait`, `look`, `model`, `tool`."""
-    given: Mapping[str, object] = field(default_factory=dict)
-    came: str
+    arguments: Mapping[str, object] = field(default_factory=dict)
+    result: str
     """The result in a few words, without text from cameras."""
 
 

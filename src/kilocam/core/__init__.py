@@ -4,6 +4,7 @@
 models. Code that only one package needs belongs there. Start reading at `types/footage.py`.
 """
 
+from kilocam.core.circuit_breaker import CircuitBreaker
 from kilocam.core.clock import Clock, SystemClock, now_us
 from kilocam.core.confidence_interval import wilson_interval
 from kilocam.core.errors import (
@@ -27,7 +28,7 @@ from kilocam.core.ids import (
     subpartitions_of,
     whole_partition,
 )
-from kilocam.core.retry import CircuitBreaker, RetryDelay, backoff
+from kilocam.core.retry import RetryDelay, backoff
 from kilocam.core.spans import merge_spans, uncovered_parts
 from kilocam.core.types.camera_url import (
     AMBIGUOUS_URL_HINT,

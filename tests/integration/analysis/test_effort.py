@@ -14,7 +14,6 @@ from tests.fakes.encoded_footage import RATE, T0, Recording, encode, record
 from tests.fakes.scheduler_invariants import check_invariants
 
 from kilocam.analysis import open_decoders
-from kilocam.analysis.analysis_runner import plan_task
 from kilocam.analysis.detection.footage_analyser import FootageAnalyser
 from kilocam.analysis.detection.pipeline import AnalysisOutcome, AnalysisTask
 from kilocam.analysis.detection.state_store import DetectionStateStore
@@ -24,6 +23,7 @@ from kilocam.analysis.picture_reader import PictureReader
 from kilocam.analysis.scheduling.options import SchedulerOptions
 from kilocam.analysis.scheduling.scheduler import Scheduler
 from kilocam.analysis.scheduling.types import ActivityBaseline, ScheduledWindow
+from kilocam.analysis.window_tasks import plan_task
 from kilocam.cameras.types.analysis_effort import Effort
 from kilocam.core import Detection, GopRef
 from kilocam.core.bus import StreamPosition

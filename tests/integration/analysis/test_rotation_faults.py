@@ -17,7 +17,7 @@ async def show(service: PictureHealthService, light, from_us: int, seconds: int)
     for at_us in range(from_us, from_us + seconds * S, _EVERY_S * S):
         grey, blocks = picture(light, at_us // S)
         window = Window(tenant="default", camera="gate", start_us=at_us, end_us=at_us)
-        service.looked(
+        service.on_analysed(
             AnalysisSummary(
                 key=GATE,
                 window=window,

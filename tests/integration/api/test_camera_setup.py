@@ -112,7 +112,7 @@ async def test_camera_has_its_own_objects_to_detect(api):
     )
     ok(await admin.patch("/v1/cameras/gate", json={"classes": ["person"]}))
     settings = CameraAnalysisSettings(database, {})
-    settings.looked(SimpleNamespace(key=GATE))
+    settings.on_analysed(SimpleNamespace(key=GATE))
     await settings.refresh()
     assert [settings.labels_of(key) for key in (GATE, YARD)] == [{"person"}, None]
     await DisabledClassLog(database, settings.disabled_of).save(

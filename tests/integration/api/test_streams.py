@@ -16,7 +16,7 @@ from tests.integration.api.test_permissions import FRONT
 from kilocam.cameras.ingest import CameraState, CameraStatus
 from kilocam.cameras.recorders.camera_status_writer import CameraStatusWriter
 from kilocam.cameras.recorders.recorded_cameras import SubStreamStatus
-from kilocam.cli.commands.camera import stream_lines
+from kilocam.cli.stream_table import stream_lines
 from kilocam.core import CameraKey, format_time
 from kilocam.fleet import Principal, Role
 

@@ -15,7 +15,7 @@ from tests.integration.api.test_masks import NUMBER, pictures
 from websockets.asyncio.client import connect
 
 from kilocam.alerts.health.camera_health import CameraHealthMonitor
-from kilocam.analysis.analyst.live_results import picture_health_service
+from kilocam.analysis.analyst.picture_health import picture_health_service
 from kilocam.api.authentication import SESSION_COOKIE
 from kilocam.api.routes import websocket
 from kilocam.cameras.onvif import OnvifDevice

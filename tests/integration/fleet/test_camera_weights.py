@@ -28,11 +28,11 @@ async def test_analyst_reads_weights_of_new_tenants(env: FleetFixture) -> None:
     for tenant, weight in (("default", 2.5), ("shop", 0.5)):
         await env.fleet.add_camera(tenant, replace(INPUT, weight=weight), actor="a")
     weights = CameraAnalysisSettings(env.database, {"shop": 3.0, "other": 4.0})
-    weights.looked(cast("AnalysisSummary", AnalysedCamera(YARD)))
+    weights.on_analysed(cast("AnalysisSummary", AnalysedCamera(YARD)))
     await weights.refresh()
     found = [weights.weight_of(key) for key in (GATE, YARD, CameraKey("shop", "gate"))]
     assert found == [2.5, 1.0, 3.0]  # the shop's cameras are not asked for
-    weights.looked(cast("AnalysisSummary", AnalysedCamera(CameraKey("shop", "gate"))))
+    weights.on_analysed(cast("AnalysisSummary", AnalysedCamera(CameraKey("shop", "gate"))))
     await env.fleet.update_camera("default", "gate", CameraChange(weight=1.0), actor="a")
     await weights.refresh()
     assert [weights.weight_of(key) for key in (GATE, CameraKey("shop", "gate"))] == [1.0, 1.5]

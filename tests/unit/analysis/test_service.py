@@ -270,7 +270,7 @@ class RecordingObserver:
         self.summaries: list[AnalysisSummary] = []
         self.dropped_partitions: list[int] = []
 
-    def looked(self, summary: AnalysisSummary) -> None:
+    def on_analysed(self, summary: AnalysisSummary) -> None:
         self.summaries.append(summary)
 
     def dropped(self, partition: int) -> None:
@@ -306,7 +306,7 @@ class RunningService:
             workers=self.workers,
             options=options,
             clock=SystemClock(),
-            companions=(self.observer,),
+            observers=(self.observer,),
             decoders=self.decoders,
         )
 

@@ -20,7 +20,7 @@ def service(tmp_path):
 
 def look(service, codec="pcmu"):
     service.is_available()
-    service.looked(fakes._summary(service.clock.wall_us(), fakes._session(codec)))
+    service.on_analysed(fakes._summary(service.clock.wall_us(), fakes._session(codec)))
     service.clock.advance(10 * S)
 
 

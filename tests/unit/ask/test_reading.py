@@ -119,7 +119,7 @@ def test_sentence_that_adds_or_loses_a_part_is_rejected(old, new):
     assert ask(sentence, Shop()).plan is not None
     reply = ask(UNREAD, Shop(), TalkingModel(sentence).model, steps.append)
     assert (reply.refused, reply.plan, reply.read_as) == (True, None, "")
-    assert any("no plan from the model: its sentence" in each.came for each in steps)
+    assert any("no plan from the model: its sentence" in each.result for each in steps)
 
 
 def test_missing_model_is_offered_only_where_it_could_help():

@@ -24,13 +24,7 @@ from kilocam.ask import (
 )
 from kilocam.ask.reads.types import RecognitionSetup
 from kilocam.core import Gap, GapCause, Span
-from kilocam.events import (
-    Event,
-    EventFilter,
-    HitCount,
-    RuleHit,
-    SearchMatch,
-)
+from kilocam.events import Event, EventFilter, HitCount, RuleHit, SearchMatch
 from kilocam.events.types import CameraWindowCounts, ChangeCursor
 from kilocam.events.visual_search.picture_checks.types import PictureModels
 from kilocam.fleet.rules import CameraZone
@@ -416,7 +410,7 @@ def test_question_does_not_wait_for_recent_older_or_abandoned_sound(
     steps: list[Step] = []
     reply = ask("what was the last thing said?", tools, tell=steps.append)
     assert cited(reply) == ["a"]
-    assert "wait" not in {each.did for each in steps}
+    assert "wait" not in {each.action for each in steps}
 
 
 def test_model_is_not_asked_while_sound_is_late() -> None:

@@ -16,10 +16,11 @@ from kilocam.alerts.outputs.cursors import (
     OutputStatusReader,
     cursor_name,
 )
-from kilocam.alerts.outputs.delivery import Delivery, OutputStateWriter
+from kilocam.alerts.outputs.delivery import Delivery
 from kilocam.alerts.outputs.errors import OutputNotFound, OutputStatusUnavailable, OutputUnavailable
 from kilocam.alerts.outputs.interfaces import ChangeSource, OutgoingBatch, OutgoingEvent, Output
 from kilocam.alerts.outputs.output_config import check_outputs, create_output
+from kilocam.alerts.outputs.state_writer import OutputStateWriter
 
 __all__ = [
     "ChangeSource",

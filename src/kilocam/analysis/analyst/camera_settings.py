@@ -59,7 +59,7 @@ class CameraAnalysisSettings:
         """The labels that are not detected."""
         return OBJECT_LABELS - (self.labels_of(key) or OBJECT_LABELS)
 
-    def looked(self, summary: AnalysisSummary) -> None:
+    def on_analysed(self, summary: AnalysisSummary) -> None:
         """Remember the tenant of an analysed window."""
         self._tenants.add(summary.key.tenant)
 

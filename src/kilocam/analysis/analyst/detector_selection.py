@@ -89,15 +89,15 @@ class DetectorSelection:
         clock: Clock,
         status_file: Path,
         *,
-        look_command: Callable[[str], tuple[str, ...]],
+        detect_command: Callable[[str], tuple[str, ...]],
     ) -> None:
-        """`look_command` returns the command that starts a worker with a detector."""
+        """`detect_command` returns the command that starts a worker with a detector."""
         self._settings = settings
         self._directory = directory
         self._bucket = bus.key_value(TRIAL_BUCKET, CanaryTrial) if settings.canary else None
         self._clock = clock
         self._status_file = status_file
-        self._look_command = look_command
+        self._detect_command = detect_command
         self._current: ModelManifest | None = None
         self._candidate: ModelManifest | None = None
         self._trials: BusTrialStore | None = None
@@ -186,10 +186,10 @@ class DetectorSelection:
             on_decision=self._apply_verdict,
         )
 
-    def looked(self, summary: AnalysisSummary) -> None:
+    def on_analysed(self, summary: AnalysisSummary) -> None:
         """Pass an analysed window to the canary."""
         if self.canary is not None:
-            self.canary.looked(summary)
+            self.canary.on_analysed(summary)
 
     def dropped(self, partition: int) -> None:
         """Tell the canary that the lease of a partition has ended."""
@@ -251,7 +251,7 @@ class DetectorSelection:
 
     async def _try(self) -> str:
         """Start a worker with the default detector; returns why it does not start."""
-        command = with_accelerator(self._look_command(YOLOX_MODEL), self.accelerator)
+        command = with_accelerator(self._detect_command(YOLOX_MODEL), self.accelerator)
         try:
             async with AnalysisPool(command, _COMPARISON_OPTIONS):
                 return ""
@@ -331,7 +331,7 @@ class DetectorSelection:
 
     async def _start_pool(self, manifest: ModelManifest, options: PoolOptions) -> AnalysisPool:
         async def start(accelerator: Accelerator) -> AnalysisPool:
-            command = with_accelerator(self._look_command(manifest.reference), accelerator)
+            command = with_accelerator(self._detect_command(manifest.reference), accelerator)
             _widen_limits(pool := AnalysisPool(command, options), manifest)
             return await pool.__aenter__()
 
@@ -342,7 +342,7 @@ class DetectorSelection:
                 raise
             pool = await start("cpu")  # if this fails too, the fault is the model's
             self.give_up_accelerator(error)
-        self._pools, self._active = [(pool, self._look_command)], manifest
+        self._pools, self._active = [(pool, self._detect_command)], manifest
         return pool
 
     def give_up_accelerator(self, error: Exception) -> None:

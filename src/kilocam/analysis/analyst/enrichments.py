@@ -33,8 +33,11 @@ from kilocam.analysis.enrichments.ocr.service import OcrService
 from kilocam.analysis.enrichments.parcels.service import ParcelService
 from kilocam.analysis.enrichments.plates.service import PlateService
 from kilocam.analysis.enrichments.runner import EnrichmentRunner
+from kilocam.analysis.enrichments.second_detector.service import (
+    ObjectStorage,
+    SecondDetectorService,
+)
 from kilocam.analysis.enrichments.states.service import StateService
-from kilocam.analysis.enrichments.strong_look.service import ObjectStorage, StrongLookService
 from kilocam.analysis.enrichments.tags.service import TagService
 from kilocam.analysis.enrichments.worker import enrichment_command
 from kilocam.analysis.enrichments.worker_turns import AlternatingPool, WorkerTurns
@@ -99,7 +102,7 @@ async def enrichment_runner(parts: EnrichmentParts) -> AsyncIterator[EnrichmentR
         shared = next(
             (e.workers for e in embeddings if e.models()[0].startswith(DESCRIPTION_MODEL)), None
         )
-        declared = [*_text(parts), _audio(parts), *embeddings, _strong_look(parts, shared)]
+        declared = [*_text(parts), _audio(parts), *embeddings, _second_detector(parts, shared)]
         footage, database, clock, rules = (
             parts.footage,
             parts.database,
@@ -254,11 +257,11 @@ def _embeddings(parts: EnrichmentParts) -> Iterator[Enrichment]:
         )
 
 
-def _strong_look(parts: EnrichmentParts, embedder: WorkerPool[Any, Any] | None) -> Enrichment:
+def _second_detector(parts: EnrichmentParts, embedder: WorkerPool[Any, Any] | None) -> Enrichment:
     """It shares the worker that holds SigLIP2 for search, so that the model is loaded once."""
     models = models_directory()
     pool = _pool("strong_look", options=replace(_POOL, max_rss_bytes=3 * 1024**3))
-    service = StrongLookService(
+    service = SecondDetectorService(
         footage=parts.footage,
         workers=pool,
         sink=parts.objects,
@@ -276,7 +279,7 @@ def _strong_look(parts: EnrichmentParts, embedder: WorkerPool[Any, Any] | None) 
         title="strong look",
         service=service,
         advance_s=20.0,
-        share=lambda shares: shares.strong_look,
+        share=lambda shares: shares.second_detector,
         models=lambda: [STRONG_MODEL],
         workers=pool,
         feed="windows",

@@ -48,13 +48,13 @@ class SoundService(AudioService):
         return True
 
     @override
-    def looked(self, summary: AnalysisSummary) -> None:
+    def on_analysed(self, summary: AnalysisSummary) -> None:
         if summary.has_audio:
             self._audible.add(summary.key)
             summary = replace(summary, has_audio=self._has_model)
         else:
             self._audible.discard(summary.key)
-        super().looked(summary)
+        super().on_analysed(summary)
 
     @override
     def dropped(self, partition: int) -> None:

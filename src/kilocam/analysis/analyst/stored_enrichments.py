@@ -96,7 +96,7 @@ class StoredEnrichments:
         if not (stored.windows and self._runner.loops["ocr"].is_on):
             return 0
         replay = self._replay(stored.key, "ocr", ReplayState())
-        await replay.make_up(stored)
+        await replay.catch_up(stored)
         return replay.service.counts["cost_us"]
 
     async def enrich_time(

@@ -90,7 +90,7 @@ class CanaryService:
     _is_decided: bool = False
     _wake: asyncio.Event = field(default_factory=asyncio.Event)
 
-    def looked(self, summary: AnalysisSummary) -> None:
+    def on_analysed(self, summary: AnalysisSummary) -> None:
         """Request a comparison of the window if the camera is due."""
         if self._is_decided:
             return

@@ -21,15 +21,17 @@ MIN_SHARE = 0.18
 MAX_COLOURS = 2
 _ACROSS, _DOWN = 0.6, 0.8
 """The middle of a box as shares of its width and height; the edges show mostly background."""
-_BESIDE, _BEHIND = 0.3, 0.4
-"""Width of the strips beside the box, in box widths, and the subtracted part of their colours."""
+_BESIDE = 0.3
+"""Width of the strips beside a box that show its background, in widths of the box."""
+_BEHIND = 0.4
+"""This share of the background's colours is subtracted from those of the object."""
 _LEAST_PIXELS = 16
 _MONOCHROME = 4.0
 """Largest mean difference between the channels of an infra-red picture."""
 _DARK = 60
-"""A pixel is black if all its channels are below."""
+"""A pixel is black if all its channels are below this level."""
 _LIGHT = 165
-"""A pixel without hue is white if all its channels are above."""
+"""A pixel without hue is white if all its channels are above this level."""
 _LEAST_CHROMA, _LEAST_SATURATION = 24, 0.22
 _LEAST_WARM = 0.38
 """Least saturation of orange, yellow and brown; sand, beige and skin are paler."""
@@ -43,7 +45,8 @@ _HUE_NAMES = np.array(
     ]
 )
 _WEIGHTS = np.array((1.0,) * 3 + (2.5,) * 8)
-"""Hues weigh more, because shadows, windows, tyres and streets are grey and black."""
+"""The weight of a pixel of each of the `COLOURS`. Hues weigh more, because shadows, windows, tyres
+and streets are grey and black."""
 _DROPPED_BITS = 3
 
 Pixels = NDArray[np.uint8]

@@ -1,4 +1,4 @@
-"""Joins the analysis of a window with the decoders for stored footage; only workers need both."""
+"""Connects the analysis of a window to the decoders for stored footage; only workers import it."""
 
 import time
 
@@ -9,12 +9,12 @@ from kilocam.analysis.picture_reader import PictureReader
 from kilocam.core.machine.heap import return_freed_memory
 
 _TRIM_EVERY_S = 10.0
-"""A worker keeps freed buffers for its next task. Those of a busy moment go back after this
-time."""
+"""Interval at which a worker returns freed memory to the system; in between it reuses the
+buffers."""
 
 
 class FootageAnalyser(WindowAnalyser):
-    """An analyser that decodes with the least effort."""
+    """A `WindowAnalyser` for stored footage, with the cheapest decoder for each purpose."""
 
     def __init__(self, detector: Detector) -> None:
         # Without deblocking, the detector misses 1 of 600 objects on key frames of a street.
@@ -29,7 +29,7 @@ class FootageAnalyser(WindowAnalyser):
         )
 
     def analyse(self, task: AnalysisTask) -> AnalysisOutcome:
-        """See `WindowAnalyser`."""
+        """Free unused decoders and memory, then analyse the task's window."""
         self._reader.use_devices(task.decoder_devices)
         self._decoders.close_unused()
         if time.monotonic() - self._trimmed_s >= _TRIM_EVERY_S:

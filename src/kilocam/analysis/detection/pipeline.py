@@ -44,11 +44,11 @@ from kilocam.events.kinds.analysed_pictures import AnalysedPicture
 from kilocam.events.kinds.analysis_results import Contribution, StageCount
 
 SAMPLE_INTERVAL_US = 500_000
-"""Interval between pictures in the rest of a window ..."""
+"""The usual interval between the analysed pictures after a window's first one."""
 FOLLOW_INTERVAL_US = 250_000
-"""... in one that is followed while it arrives ..."""
+"""Interval between the analysed pictures of a live window that is followed while it arrives."""
 COARSE_SAMPLE_INTERVAL_US = 1_000_000
-"""... and in a window that is analysed late, because many are waiting then."""
+"""Interval between the analysed pictures of a late window; it is long because many are waiting."""
 DETECT_EVERY_US = 30_000_000
 """Interval of object detection without changes in the picture, if there is time for it."""
 
@@ -69,15 +69,18 @@ class WindowProgress:
     """How far a live window is analysed."""
 
     analysed_us: int
-    """Time of the last analysed picture ..."""
+    """Time of the last picture that was analysed."""
     decoded_us: int
-    """... and of the last one that was passed over."""
+    """Time of the last picture that was decoded, whether it was analysed or not."""
     is_active: bool
-    """That picture showed motion, or an object that is worth the next one."""
+    """The last analysed picture showed motion or a moving object, so the next is worth
+    analysing."""
     stages: StageCounts
-    """Counts of the follow-ups ..."""
+    """Stage counts of the window's follow-ups. If they found no object, the counts are stored with
+    the next window."""
     pictures: tuple[AnalysedPicture, ...] = ()
-    """... and their pictures. Without objects, both are stored with the next window."""
+    """The pictures that the follow-ups analysed. If they found no object, these are stored with the
+    next window."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -86,17 +89,19 @@ class DetectionState:
 
     background: Background | None = None
     sub_stream_area: Box | None = None
-    """The background was learnt from a sub stream with this area; None: from the main stream."""
+    """If the background was learnt from the sub stream: the part of the main picture that this
+    shows. None: it was learnt from the main stream."""
     detected_us: int = 0
     """Time of the last object detection."""
     residuals: ResidualState | None = None
-    """None while the camera's pictures are too small for that check, or not known."""
+    """State of `ResidualCheck`; None if the camera's pictures are too small for it, or not known
+    yet."""
     tracker: bytes = b""
     """The pickled tracker; only worker processes unpickle it."""
     last_findings: WindowFindings | None = None
     """Results of the last window."""
     progress: WindowProgress | None = None
-    """Of that window, if its rest is worth an analysis."""
+    """How far the last window is analysed; None unless the rest of it is worth analysing."""
     known: tuple[Contribution, ...] = ()
     """Events near the window that other analyses have seen, and that the tracker may lack."""
 
@@ -122,11 +127,12 @@ class AnalysisTask:
     audit: bool = False
     """Run object detection on all of the window, without regard to motion detection."""
     is_watched: bool = False
-    """Analyse the pictures of the window that are stored, even if its first one is quiet ..."""
+    """Analyse the window's further pictures, even if its first one shows no change."""
     doubts_previous: bool = False
-    """... and the rest of the previous window, too."""
+    """Analyse the rest of the previous window, even if that began without a change."""
     may_skip_key_frame: bool = False
-    """The camera seems quiet, so a residual without motion can be enough."""
+    """The camera seems quiet, so the key frame need not be decoded if a residual shows no
+    motion."""
     sample_interval_us: int = SAMPLE_INTERVAL_US
     """Interval between the pictures in the rest of a window."""
     detects_objects: bool = True
@@ -139,19 +145,20 @@ class AnalysisTask:
     """Labels to detect; None: all."""
     corrections: CameraCorrections = NO_CORRECTIONS
     is_backfill: bool = False
-    """An earlier analysis left out these labels. Object detection runs on every key frame, and
-    events get ids of their own."""
+    """The window is analysed again for `labels` that were disabled at first. Object detection runs
+    on every key frame, and events get ids of their own."""
     is_imported: bool = False
-    """The window had no live analysis. All pictures that its source gives are worth sampling."""
+    """The window is from an imported file, and had no live analysis. It is sampled to its end."""
     decoder_devices: DecoderDevices = ()
     footage_range: tuple[int, int] | None = None
     """The footage to read, [from, to); a process with access to it fills `footage`."""
     footage: StoredPieces = ()
     """The footage, once it is read."""
     sub_stream: StreamMeasurement | None = None
-    """The window is one of the sub stream, which lies so on the main stream."""
+    """Set if the sub stream is analysed: how its pictures map onto those of the main stream."""
     compare_unchanged: bool = True
-    """Compare the two streams when that is due, even if the window shows nothing."""
+    """Align the sub stream with the main stream when that is due, even if the window shows no
+    change."""
     state: DetectionState
 
     @property
@@ -161,7 +168,7 @@ class AnalysisTask:
 
     @property
     def decoder_key(self) -> CameraKey | None:
-        """The camera, if the task continues with the decoder that its last one has left open."""
+        """The camera whose open decoder the task continues with; None if it needs none."""
         return self.key if self.is_followed and self.state.progress is not None else None
 
     @property
@@ -183,15 +190,17 @@ class AnalysisOutcome:
     has_moving_object: bool
     """A moving object was found."""
     has_news: bool = False
-    """In a follow-up, an event has opened, changed its class or begun to move."""
+    """A follow-up found something to store: an event has opened, changed its class, started or
+    stopped."""
     grey: Grey | None = None
-    """The key frame as motion detection used it."""
+    """The small grey copy of the key frame that motion detection used."""
     blocks: PixelBlocks | None = None
     """A sample of the key frame for the checks of health; only of live windows."""
     audible: bool = False
     """The camera sends audio in a codec that can be decoded."""
     sub_stream: StreamMeasurement | None = None
-    """For the camera's next task, if the sub stream was analysed."""
+    """The updated mapping between the streams, for the next task; None if the main stream was
+    analysed."""
     unexplained: UnexplainedMotion | None = None
     """Motion of the key frame in which no object was found; of live and imported windows."""
 
@@ -245,7 +254,11 @@ class WindowAnalyser:
         run.decoded_us = max(run.decoded_us, pictures.passed_us)
 
     def _analyse_window(self, run: _Analysis, task: AnalysisTask) -> None:
-        """The first picture is decoded before any is analysed, so that a retry repeats none."""
+        """Analyse the rest of the previous window, this window's first picture, and then its rest.
+
+        The first picture is decoded before anything is analysed. If it is not stored yet, the retry
+        then repeats no analysis.
+        """
         start_us, end_us = task.window.start_us, task.window.end_us
         has_rest = run.continued is not None and run.wants_more and not run.may_skip_rest
         needs_all_frames = has_rest or task.is_watched or not _has_key_frame(task)
@@ -298,7 +311,7 @@ def _has_key_frame(task: AnalysisTask) -> bool:
 
 
 def _continued(task: AnalysisTask) -> tuple[WindowFindings, WindowProgress] | None:
-    """The state of the window whose rest the task begins with."""
+    """The findings and progress of the partly analysed window that a task continues, if any."""
     window = task.window if task.is_follow_up else task.previous
     last, progress = task.state.last_findings, task.state.progress
     if window is None or last is None or progress is None:
@@ -319,6 +332,7 @@ class _Analysis:
         self._task = task
         self._model: str = getattr(detector, "reference", "")  # `make_detector` sets it
         continued = _continued(task)
+        """The findings so far of the partly analysed window that this task continues; else None."""
         self.continued = continued[0] if continued else None
         """The results of the first analysis of the window that is continued."""
         progress = continued[1] if continued else None
@@ -373,14 +387,17 @@ class _Analysis:
 
     @property
     def may_skip_rest(self) -> bool:
-        """Whether the key frame makes the end of a quiet window needless: it shows who has come."""
+        """Whether the end of a quiet previous window can be left undecoded.
+
+        This window's key frame shows anybody who has come meanwhile.
+        """
         task = self._task
         is_quiet = not (self._is_active or task.doubts_previous)
         return task.is_followed and is_quiet and _has_key_frame(task)
 
     @property
     def continue_from_us(self) -> int:
-        """No earlier picture of the continued window is needed."""
+        """The time of the earliest picture that the continued window still needs."""
         earliest_us = earliest_sample_us(self._analysed_us, self._interval_us())
         return max(self.decoded_us + 1, earliest_us)
 
@@ -395,11 +412,14 @@ class _Analysis:
         return PictureCursor(pictures(), self.stages)
 
     def samples(self, pictures: PictureCursor, end_us: int) -> Iterator[Picture]:
-        """The pictures to analyse after the last one."""
+        """The pictures to analyse after the last analysed one, up to `end_us`."""
         return pictures.samples(self._analysed_us, end_us, self._interval_us)
 
     def _interval_us(self) -> int:
-        """Fast objects and those near a line get twice the pictures, if there is time."""
+        """The interval to the next analysed picture.
+
+        If there is time, it is halved for fast objects and for those near a counting line.
+        """
         task = self._task
         has_time = task.is_imported or (task.is_followed and task.effort.reaches(Effort.HIGH))
         is_urgent = has_time and self.tracker.is_urgent(self._analysed_us, task.corrections.lines)
@@ -502,12 +522,12 @@ class _Analysis:
         )
 
     def _objects(self) -> tuple[Contribution, ...]:
-        """No model has found an unknown thing."""
+        """The tracker's contributions, marked with the detector's name; unknown things get none."""
         found = self.tracker.findings()
         return tuple(e if e.label == UNKNOWN else replace(e, found_by=self._model) for e in found)
 
     def _progress(self) -> WindowProgress:
-        """It takes the counts and pictures that no findings have yet."""
+        """The window's progress; it takes over the stage counts and pictures so far."""
         pictures = (*self._unstored_pictures, *self.tracker.explain(self._pictures.take_analysed()))
         self._unstored_pictures = ()
         return WindowProgress(

@@ -126,7 +126,7 @@ class BestPictureService(EnrichmentService[BestPicture]):
             self.wake.set()
 
     @override
-    def make_up(self, stored: StoredAnalysis) -> Iterator[None]:
+    def catch_up(self, stored: StoredAnalysis) -> Iterator[None]:
         for each in stored.events:
             if self.wants(each.contribution) and not self.has_result(each):
                 self.add_objects(each.window, [each.contribution])

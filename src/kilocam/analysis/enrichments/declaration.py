@@ -33,8 +33,9 @@ Failure = Literal["off", "away", "unreadable", "no_model", "failed", "refused", 
 """Why a request has no result: its switch, the database before the run, its footage, the start of
 the worker, the run, the database's refusal of the result, or its absence then."""
 Feed = Literal["windows", "events", "tracks", "audio", "boxes"]
-"""How a service gets stored footage: `looked` for each window, `make_up` for each whole event,
-`add_objects` for the windows of one event, requests for loud audio, or a scan of taught boxes."""
+"""How a service gets stored footage: `on_analysed` for each window, `catch_up` for each whole
+event, `add_objects` for the windows of one event, requests for loud audio, or a scan of taught
+boxes."""
 
 
 class _Costly(Protocol):
@@ -92,7 +93,7 @@ class EnrichmentService[RequestT: CameraRequest](ABC):
         """Whether a request of a camera may be taken: none of its tenant waits for the database."""
         return self.turns is None or key.tenant not in self.turns.busy
 
-    def looked(self, summary: AnalysisSummary) -> None:
+    def on_analysed(self, summary: AnalysisSummary) -> None:
         """Select from a live window, right after its analysis."""
 
     def needs_pictures(self, _key: CameraKey, /) -> bool:
@@ -107,23 +108,23 @@ class EnrichmentService[RequestT: CameraRequest](ABC):
         """Select from stored objects, also those of the backlog and of back-fill."""
 
     def dropped(self, partition: int) -> None:
-        """Forget what `looked` has selected of a partition; its new owner makes that up."""
+        """Forget what `on_analysed` has selected of a partition; its new owner catches up."""
 
     def unfinished(self) -> Iterable[tuple[CameraKey, int]]:
         """As `WorkQueue.unfinished`, for work outside of `queues`."""
         return ()
 
     def resume(self, partition: int, checkpoint_us: int) -> None:
-        """Note the checkpoint of a new partition; `looked` may have had its windows already."""
+        """Note the checkpoint of a new partition; `on_analysed` may have had its windows."""
 
-    def make_up(self, _stored: StoredAnalysis) -> Iterator[None]:
+    def catch_up(self, _stored: StoredAnalysis) -> Iterator[None]:
         """Select what an earlier analyst has left undone. Yield after each request."""
         return iter(())
 
     def replay_windows(
         self, past: PastWindows, _memory: dict[str, Any], /
     ) -> Iterator[AnalysisSummary]:
-        """Yield what `looked` gets of stored footage. The memory is JSON, for the next minutes."""
+        """Yield the summaries of stored windows. The memory is JSON, for the next minutes."""
         return iter(past.summaries)
 
     @property

@@ -73,7 +73,7 @@ class EnrichmentLoop:
         self._failure_count = 0
         self._is_prepared = False
         self._missed: deque[_MissedWork] = deque()
-        self._made_up_us: dict[int, int] = {}
+        self._caught_up_us: dict[int, int] = {}
         """By partition: when missed work last entered the queue."""
         self._checked_us = clock.monotonic_us()
         self._oldest_us: dict[int, int] = {}
@@ -92,7 +92,7 @@ class EnrichmentLoop:
     def add_missed(self, partition: int, stored: StoredAnalysis) -> None:
         """Make up the work of a camera, whenever nothing else is due."""
         expires_us = self._clock.monotonic_us() + MAX_AGE_US
-        self._missed.append(_MissedWork(partition, self.service.make_up(stored), expires_us))
+        self._missed.append(_MissedWork(partition, self.service.catch_up(stored), expires_us))
 
     def drop(self, partition: int) -> None:
         """Forget a partition whose lease has ended."""
@@ -103,7 +103,9 @@ class EnrichmentLoop:
         """No window that was analysed before this time waits; None while work is made up."""
         oldest_us = self._oldest_us.get(whole_partition(partition), self._checked_us)
         is_missed = any(each.partition == partition for each in self._missed)
-        return None if is_missed or oldest_us <= self._made_up_us.get(partition, -1) else oldest_us
+        return (
+            None if is_missed or oldest_us <= self._caught_up_us.get(partition, -1) else oldest_us
+        )
 
     async def run(self) -> None:
         """Run requests until cancelled."""
@@ -118,7 +120,7 @@ class EnrichmentLoop:
                 await self._check()
             self.service.wake.clear()
             request = await self._take()
-            has_added = request is None and not has_added and self._make_up()
+            has_added = request is None and not has_added and self._catch_up()
             if request is not None:
                 await turns.run(request.key.tenant, partial(self._run_request, request))
             elif not has_added:
@@ -181,13 +183,13 @@ class EnrichmentLoop:
         await self._check()  # it may know its model only now
         return self.is_on
 
-    def _make_up(self) -> bool:
+    def _catch_up(self) -> bool:
         """Queue one missed request if there is time; cameras take turns."""
         while self._missed and self.is_on and not self.is_overloaded and self._delays_s()[1] <= 0:
             missed = self._missed.popleft()
             for _ in missed.steps:
                 self._missed.append(missed)
-                self._made_up_us[missed.partition] = self._clock.monotonic_us()
+                self._caught_up_us[missed.partition] = self._clock.monotonic_us()
                 self.service.counts["made_up"] += 1
                 return True
         return False

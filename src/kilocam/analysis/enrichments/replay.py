@@ -90,7 +90,7 @@ class Replay:
             memory = dict(self.state.memory)
             for summary in self.service.replay_windows(past, memory):
                 self._clock.at_us = summary.window.start_us
-                self.service.looked(summary)
+                self.service.on_analysed(summary)
                 await self._drain()
             await self._settle()
             self.state.memory = memory
@@ -102,7 +102,7 @@ class Replay:
         whole = event.contribution
         self._clock.at_us = whole.first_us
         if self.enrichment.feed != "tracks":
-            await self.make_up(StoredAnalysis(event.window.key, events=[event]))
+            await self.catch_up(StoredAnalysis(event.window.key, events=[event]))
             return
 
         async def feed() -> None:
@@ -115,11 +115,11 @@ class Replay:
 
         await self.attempt(feed)
 
-    async def make_up(self, stored: StoredAnalysis) -> None:
+    async def catch_up(self, stored: StoredAnalysis) -> None:
         """Offer stored results, as after a crash."""
 
         async def feed() -> None:
-            for _ in self.service.make_up(stored):
+            for _ in self.service.catch_up(stored):
                 await self._drain()
             await self._settle()
 

@@ -86,12 +86,12 @@ class EnrichmentRunner:
         for loop in self.loops.values():
             loop.shares = shares
 
-    def looked(self, summary: AnalysisSummary) -> None:
+    def on_analysed(self, summary: AnalysisSummary) -> None:
         """Offer a live window."""
         for loop in self.loops.values():
             loop.is_overloaded = summary.key_frames_only
             if loop.is_on:
-                loop.service.looked(summary)
+                loop.service.on_analysed(summary)
 
     def needs_pictures(self, key: CameraKey) -> bool:
         """Whether no residual may replace the key frames of a camera."""

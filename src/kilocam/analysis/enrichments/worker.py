@@ -60,10 +60,10 @@ def _load_loudness(_models: Path) -> Callable[[Any], object]:
     return find_loud_part
 
 
-def _load_strong_look(models: Path) -> Callable[[Any], object]:
-    from kilocam.analysis.enrichments.strong_look.engine import StrongLookEngine
+def _load_second_detector(models: Path) -> Callable[[Any], object]:
+    from kilocam.analysis.enrichments.second_detector.engine import SecondDetectorEngine
 
-    return StrongLookEngine.load(models).look
+    return SecondDetectorEngine.load(models).look
 
 
 def _load_grey(_models: Path) -> Callable[[Any], object]:
@@ -130,7 +130,7 @@ _TASK_LOADERS: Mapping[str, Callable[..., Callable[[Any], object]]] = {
     "stored_sounds": _load_sounds,
     "loudness": _load_loudness,
     "grey": _load_grey,
-    "strong_look": _load_strong_look,
+    "strong_look": _load_second_detector,
     "embed": _load_embed,
     "embed_asked": _load_embed,
     "embed_picture": _load_embed_picture,

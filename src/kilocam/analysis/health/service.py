@@ -47,7 +47,7 @@ class PictureHealthService:
         self._unsaved: dict[tuple[CameraKey, str], FaultVerdict] = {}
         self._has_news = asyncio.Event()
 
-    def looked(self, summary: AnalysisSummary) -> None:
+    def on_analysed(self, summary: AnalysisSummary) -> None:
         """Check the picture of an analysed window."""
         key, at_us = summary.key, summary.window.start_us
         if summary.grey is None:
@@ -119,7 +119,7 @@ class PictureHealthService:
         for key in keys:
             if summary := self._waiting.pop(key, None):
                 self._checks[key] = PictureCheck(key, saved.get(key.camera, b""))
-                self.looked(summary)
+                self.on_analysed(summary)
 
     async def _save_views(self, store: UsualViewStore, tenant: str) -> None:
         views = {key: view for key, view in self._unsaved_views.items() if key.tenant == tenant}

@@ -46,7 +46,7 @@ def try_detector(model: Model) -> None:
 
 def try_strong_detector(model: Model) -> None:
     """DETR finds the man."""
-    from kilocam.analysis.enrichments.strong_look.detr import DetrDetector
+    from kilocam.analysis.enrichments.second_detector.detr import DetrDetector
 
     _expect_man(DetrDetector(model))
 

@@ -57,7 +57,7 @@ class CameraQueues:
         camera = self.cameras[key] = CameraQueueState(
             key=key,
             partition=partition,
-            last_look_us=now_us - self.options.quiet_interval_us,
+            last_analysis_us=now_us - self.options.quiet_interval_us,
             active=known.active,
         )
         camera.restore(known)
@@ -88,7 +88,10 @@ class CameraQueues:
         if now_us < self.latest_us - CLOCK_STEP_US:
             self.backlog.clear_queue(now_us)
             for camera in self.cameras.values():
-                camera.last_look_us, camera.follow_up_us = min(camera.last_look_us, now_us), 0
+                camera.last_analysis_us, camera.follow_up_us = (
+                    min(camera.last_analysis_us, now_us),
+                    0,
+                )
                 if camera.newest is not None:
                     camera.newest.offered_us = min(camera.newest.offered_us, now_us)
                 self.live_queue.remove(camera)

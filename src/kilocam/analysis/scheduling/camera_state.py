@@ -39,7 +39,7 @@ class CameraQueueState:
 
     key: CameraKey
     partition: int
-    last_look_us: int
+    last_analysis_us: int
     last_catch_up_us: int = 0
     threshold: ActivityThreshold = field(default_factory=ActivityThreshold)
     onset_threshold: ActivityThreshold = field(default_factory=ActivityThreshold)
@@ -117,7 +117,7 @@ class CameraQueueState:
     @property
     def quiet_since_us(self) -> int:
         """When a quiet camera's wait begins: at its last analysis, plus any extra wait."""
-        return self.last_look_us + self.reliability.extra_wait_us
+        return self.last_analysis_us + self.reliability.extra_wait_us
 
     @property
     def baseline_key(self) -> CameraKey:

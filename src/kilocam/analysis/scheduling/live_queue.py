@@ -43,12 +43,12 @@ class LiveQueue:
     """Cameras whose newest window waits for analysis; all operations are amortised O(log cameras).
 
     Args:
-        look_every_us: the usual interval between analyses of a quiet camera.
+        check_every_us: the usual interval between analyses of a quiet camera.
         weight: gives the current weight of a camera.
     """
 
-    def __init__(self, look_every_us: int, weight: Callable[[CameraKey], float]) -> None:
-        self._look_every_us = look_every_us
+    def __init__(self, check_every_us: int, weight: Callable[[CameraKey], float]) -> None:
+        self._check_every_us = check_every_us
         self._weight = weight
         self._tokens = count(1)
         self._waiting: dict[float, list[_Entry]] = {}
@@ -71,7 +71,7 @@ class LiveQueue:
             return
         if (newest.busy or camera.active) and not newest.left_to_camera:
             is_onset = newest.has_onset or (newest.busy and not camera.previous_busy)
-            since_us = camera.last_look_us - (self._onset_bonus_us(camera) if is_onset else 0)
+            since_us = camera.last_analysis_us - (self._onset_bonus_us(camera) if is_onset else 0)
             if (
                 camera.queue_state is not LiveQueueState.URGENT
                 or since_us < camera.overdue_since_us
@@ -83,7 +83,7 @@ class LiveQueue:
         elif camera.queue_state is LiveQueueState.NOT or (
             camera.queue_state is LiveQueueState.HELD and camera.awaits_fresh
         ):
-            due_us = camera.quiet_since_us + self._look_every_us - FRESH_US * camera.prefers_fresh
+            due_us = camera.quiet_since_us + self._check_every_us - FRESH_US * camera.prefers_fresh
             self._push(self._held, camera, LiveQueueState.HELD, due_us)
 
     def remove(self, camera: CameraQueueState) -> None:

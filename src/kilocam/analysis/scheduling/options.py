@@ -16,15 +16,18 @@ class SchedulerOptions:
     workers: int
     """Number of worker processes."""
     effort: Effort = Effort.LOW
-    """The highest step. Those above `LOW` need the load of the workers (`record_load`)."""
+    """The highest step of effort. Steps above `LOW` need regular calls of
+    `Scheduler.record_load`."""
     quiet_interval_us: int = 6_000_000
     """Interval between analyses of a quiet camera; it may wait 4 s longer."""
     backlog_share: float = 0.2
-    """Share of the workers' time for the backlog ..."""
+    """Share of the workers' time that the backlog gets while live windows wait, too."""
     overload_backlog_share: float = 0.02
-    """... and under overload."""
+    """The backlog's share of the workers' time under overload, when only key frames are
+    analysed."""
     audit_every: int = 500
-    """One in so many quiet windows is analysed to measure what is missed."""
+    """One in this number of quiet windows is analysed anyway, to measure how much motion is
+    missed."""
     max_age_us: int = HOUR_US
     max_whole_window_lag_us: int = 1_000_000
     """At the step `LOW`, the rest of the previous window is analysed only if the newest one is no
@@ -32,6 +35,6 @@ class SchedulerOptions:
     codecs: frozenset[str] = ANALYSED_CODECS
     """Codecs that can be decoded."""
     weight: Callable[[CameraKey], float] = lambda _key: 1.0
-    """Current weight of a camera."""
+    """Gives a camera's weight. Under load, a camera with more weight waits less."""
     duty: Callable[[CameraKey, int], DetectionDuty] = lambda _key, _start_us: DetectionDuty.USUAL
-    """Who looks for objects in the window of a camera that starts at a time."""
+    """Gives, for a camera and the start of a window, who detects objects: Kilocam or the camera."""

@@ -1,9 +1,10 @@
-"""Spends the time of a large fleet where visits are likely, beyond its step of effort.
+"""Gives extra analyses to the cameras of a large fleet at which a visit is likely.
 
-The live queue gives all quiet cameras the same turns. Among many large cameras these turns take all
-time, and a camera with people would wait as long as an empty one. So each new window gets a worth:
-its camera's wait and weight, times the odds of a visit, divided by the CPU time of a check. It may
-go before a large camera of less worth, whose worth grows meanwhile. Small cameras keep their turns.
+The live queue gives all quiet cameras equal turns. With many cameras of high resolution these turns
+take all the time, and a camera with people would wait as long as an empty one. So each new window
+gets a worth: its camera's wait and weight, times the odds of a visit, divided by the CPU time of a
+check. A window may go before the turn of a high-resolution camera of less worth, whose worth grows
+meanwhile. Cameras with small pictures always keep their turns.
 """
 
 import heapq
@@ -19,34 +20,46 @@ from kilocam.analysis.scheduling.types import PendingWindow
 from kilocam.cameras.types.analysis_effort import Effort
 
 CHECK_SHARE = 0.5
-"""Of the workers' time. A camera is checked before its turn if that fits into its part of it."""
+"""Share of the workers' time for early checks. A camera is checked before its turn only if that
+fits into its equal part of this share."""
 RECENT_US = 600_000_000
+"""A camera's last moving object counts as recent for this long."""
 RECENT_ODDS = MOTION_ODDS = 8
-"""A visit counts as so much likelier soon after another one, and in a changed picture ..."""
-ACTIVITY_ODDS, STRONG_ACTIVITY_ODDS = 3, 32
-"""... with packets that one in seven quiet windows has, and one in a hundred."""
+"""Factor by which a visit is likelier after a recent one, or while the picture shows a change."""
+ACTIVITY_ODDS = 3
+"""Factor by which a visit is likelier if the packets are larger than in 6 of 7 quiet windows."""
+STRONG_ACTIVITY_ODDS = 32
+"""Factor by which a visit is likelier if the packets are larger than in 99 of 100 quiet windows."""
 _RECENT_TURNS = 0.5
-"""For each turn of all others. The odds of recent visits fall if many cameras had one."""
+"""Cameras with a recent visit together get this number of turns for each turn of all others. Their
+odds therefore fall if many cameras had a visit."""
 MAX_FOLLOWED_PER_WORKER = 3
+"""If more cameras for each worker show moving objects, none is followed between key frames."""
 MAX_MOTION_LOAD = 0.6
-"""With more cameras that show moving objects, or more of the workers' time for motion, none is
-followed."""
-MAX_FAVOURED_PER_WORKER, MAX_FAVOURED_LOAD = 6, 0.8
-"""Up to these, the key frames of a cheap camera with a visit still go first."""
+"""If motion takes a larger share of the workers' time, no camera is followed between key frames."""
+MAX_FAVOURED_PER_WORKER = 6
+"""Up to this number of cameras with moving objects for each worker, the key frames of a
+low-resolution camera with a visit go first."""
+MAX_FAVOURED_LOAD = 0.8
+"""Such key frames go first only while motion takes less than this share of the workers' time."""
 MAX_VISIT_US = 60_000_000
-"""Motion that lasts longer is that of a busy place."""
+"""Motion that lasts longer than this is no visit, but a place that is always busy."""
 MAX_CHEAP_PIXELS = 1280 * 720
+"""A camera whose pictures have more pixels than this is costly to decode."""
 WORKERS_PER_COSTLY = 2
-"""Following a window of larger pictures costs as much as 25 checks. While others wait, each such
-camera needs so many workers, and is followed only during a visit."""
+"""Workers needed for each costly camera that is followed while other cameras wait. Following one of
+its windows costs as much as 25 checks, so it is followed only during a visit."""
 _LOAD_WEIGHT = 0.2
 _FRESH_US = 1_000_000
 _DETECTION_US = 20_000
-"""Roughly, for one picture. A camera's first analysis has one."""
+"""Rough CPU time of the detector for one picture. It also stands in for the cost of a camera's
+check until that is measured."""
 _OFFLINE_US = 10_000_000
-"""The last objects of a camera without newer windows do not count as moving."""
+"""A camera without a new window for this long is offline; its last objects do not count as
+moving."""
 _MAX_COST_GROWTH = 1.2
-"""Now and then a check also runs the detector, which says little about the next one."""
+"""A camera's estimated check cost rises by at most this factor at a time. An occasional check also
+runs the detector, and says little about the cost of the next one."""
 
 
 class _Candidate(NamedTuple):
@@ -61,7 +74,7 @@ class _Candidate(NamedTuple):
 
 
 class PromisingChecks:
-    """The newest windows by their worth. It has none until `record_load` is called regularly."""
+    """Ranks the cameras' newest windows by worth; it is inactive until `record_load` is called."""
 
     def __init__(
         self, options: SchedulerOptions, cameras: Collection[CameraQueueState], load: LoadControl
@@ -78,13 +91,16 @@ class PromisingChecks:
         self._recent_odds: float = RECENT_ODDS
 
     def follows(self, camera: CameraQueueState) -> bool:
-        """Whether its motion goes first, and is analysed as at the step `MEDIUM`."""
+        """Whether motion in this camera goes first, and is followed as at the step `MEDIUM`."""
         if _is_cheap(camera) or self._load.has_time:
             return self._follows_motion
         return self._follows_costly and _was_quiet_lately(camera)
 
     def record_load(self, load: float, now_us: int) -> None:
-        """End a period of about a second, in which live analysis took this share of the time."""
+        """Update which cameras are followed and favoured; call it about once a second.
+
+        `load` is the share of the workers' time that live analysis took since the last call.
+        """
         options = self._options
         motion_load = load * (self._motion_cost_us / self._cost_us if self._cost_us else 1)
         self._motion_load += _LOAD_WEIGHT * (motion_load - self._motion_load)
@@ -113,17 +129,17 @@ class PromisingChecks:
         self._candidates = sorted(each for each in self._candidates if each.is_waiting(now_us))
 
     def record_analysis(self, camera: CameraQueueState, cost_us: int, *, is_check: bool) -> None:
-        """Record a live analysis; `is_check`: the camera was quiet, and still is."""
+        """Record the cost of a live analysis; `is_check` if the camera was quiet and still is."""
         self._cost_us += cost_us
         if is_check:
             most_us = _MAX_COST_GROWTH * camera.check_cost_us or math.inf
             camera.check_cost_us = min(cost_us, most_us)
-            camera.unchanged_us = camera.last_look_us
+            camera.unchanged_us = camera.last_analysis_us
         else:
             self._motion_cost_us += cost_us
 
     def add(self, camera: CameraQueueState) -> None:
-        """Consider the newest window of a free camera."""
+        """Make a camera's newest window a candidate for an early check, if it is worth enough."""
         window = camera.newest
         if self._min_worth is None or window is None or window.left_to_camera:
             return
@@ -143,11 +159,11 @@ class PromisingChecks:
         return in_turn
 
     def yields_to_follow_ups(self, in_turn: CameraQueueState | None) -> bool:
-        """Whether the rest of a window with motion goes before the camera whose turn it is."""
+        """Whether follow-ups of windows with motion go before the camera whose turn it is."""
         return in_turn is None or (self._follows_motion and _can_wait(in_turn))
 
     def _worth(self, camera: CameraQueueState, now_us: int) -> float:
-        waited_us = (now_us - camera.last_look_us) * self._options.weight(camera.key)
+        waited_us = (now_us - camera.last_analysis_us) * self._options.weight(camera.key)
         if camera.active:
             is_cheap_visit = _is_cheap(camera) and _was_quiet_lately(camera)
             if self.follows(camera) or (self._favours_visits and is_cheap_visit):
@@ -162,7 +178,7 @@ def _is_cheap(camera: CameraQueueState) -> bool:
 
 
 def _was_quiet_lately(camera: CameraQueueState) -> bool:
-    return camera.last_look_us - camera.unchanged_us < MAX_VISIT_US
+    return camera.last_analysis_us - camera.unchanged_us < MAX_VISIT_US
 
 
 def _is_recent(camera: CameraQueueState, now_us: int) -> bool:
@@ -170,7 +186,11 @@ def _is_recent(camera: CameraQueueState, now_us: int) -> bool:
 
 
 def _packet_odds(camera: CameraQueueState) -> int:
-    """A new camera is compared with its first windows: a full machine learns for minutes."""
+    """The factor by which the packets of the camera's newest window make a visit likelier.
+
+    A camera without a baseline is compared with its first windows, because learning one takes
+    minutes on a loaded machine.
+    """
     window, exceeds = camera.newest, camera.threshold.exceeds_first_windows
     assert window is not None
     complexity = window.complexity[0]  # 0 if it is not known

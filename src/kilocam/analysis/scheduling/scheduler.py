@@ -1,4 +1,4 @@
-"""Decides which window is analysed next. Pure and deterministic: callers pass the time in.
+"""Decides which window is analysed next. It is deterministic, and callers pass the time in.
 
 `window_intake.py` adds windows to `camera_queues.py`, `window_dispatcher.py` takes them out, and
 the scheduler learns from their results.
@@ -71,11 +71,11 @@ class Scheduler:
 
     @property
     def in_memory(self) -> int:
-        """Pending windows, and skipped ones that are not drained yet."""
+        """Number of windows held: pending ones, and skipped ones that await `drain_skipped`."""
         return self.pending + len(self._queues.counters.skipped)
 
     @property
-    def gate_level(self) -> float:
+    def threshold_level(self) -> float:
         """Share of quiet windows below the activity thresholds (`load_control.py`)."""
         return self._queues.load_control.level
 
@@ -91,7 +91,7 @@ class Scheduler:
 
     @property
     def effort(self) -> Effort:
-        """The present step."""
+        """The step of effort at which windows are analysed now."""
         return self._queues.effort
 
     @property
@@ -112,7 +112,7 @@ class Scheduler:
         return {key: camera.counts for key, camera in self._queues.cameras.items()}
 
     def left_to_cameras(self) -> frozenset[CameraKey]:
-        """The cameras whose own detector answers for their newest window."""
+        """The cameras whose built-in detector replaces ours for their newest window."""
         newest = ((key, camera.last_offered) for key, camera in self._queues.cameras.items())
         return frozenset(key for key, each in newest if each and each.left_to_camera)
 
@@ -150,7 +150,7 @@ class Scheduler:
             found: a moving object was found, so the rest of the window is worth one, too.
             moved: an audited window showed motion.
             prefers_fresh: the camera has large pictures or a sub stream (`live_queue.py`).
-            pixel_count: of its pictures, if they are large.
+            pixel_count: pixels in each of the camera's pictures; 0 if they are small.
         """
         queues = self._queues
         camera = self._dispatcher.finish(job, cost_us)
@@ -189,7 +189,7 @@ class Scheduler:
         queues.enqueue(camera)
 
     def give_up(self, job: ScheduledWindow, *, cost_us: int, reason: SkipReason) -> None:
-        """Record an analysis that failed finally."""
+        """Record an analysis that failed and is not repeated; its window is skipped."""
         camera = self._dispatcher.finish(job, cost_us)
         if camera is None:
             return
@@ -199,7 +199,7 @@ class Scheduler:
         self._queues.enqueue(camera)
 
     def resume_backlog(self, partition: int) -> None:
-        """Start the backlog of a partition."""
+        """Let the cameras of a partition take backlog turns again after `pause_backlog`."""
         for camera in self._queues.backlog.resume(partition):
             self._queues.enqueue(camera)
 

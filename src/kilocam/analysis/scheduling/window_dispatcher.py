@@ -13,9 +13,10 @@ from kilocam.cameras.types.analysis_effort import Effort
 
 
 class QueueShares:
-    """The backlog earns time while the live queue works, at the share of that moment.
+    """Divides the workers' time between live windows and the backlog.
 
-    An empty queue saves up no time.
+    Live work earns credit for the backlog, in proportion to the backlog's share. Backlog work
+    spends it. A queue that is empty saves up no credit.
     """
 
     def __init__(self) -> None:
@@ -27,13 +28,13 @@ class QueueShares:
         return self._earned_us > 0
 
     def spend(self, queue: WindowQueue, cost_us: float, share: float) -> None:
-        """Add to the time of a queue; a negative value corrects an estimate."""
+        """Charge worker time to a queue; a negative cost corrects an estimate that was too high."""
         self._earned_us += (
             -cost_us if queue is WindowQueue.BACKLOG else cost_us * share / (1 - share)
         )
 
     def even_out(self, busy: WindowQueue) -> None:
-        """Forget what the other queue has left unused, because that queue is empty."""
+        """Drop the credit of the empty queue; `busy` is the one that has work."""
         self._earned_us = (min if busy is WindowQueue.LIVE else max)(self._earned_us, 0.0)
 
 
@@ -45,11 +46,13 @@ class WindowDispatcher:
         self._shares = QueueShares()
 
     def take(self, now_us: int, *, is_catching_up: bool = False) -> ScheduledWindow | None:
-        """Return the next window to analyse, or None while none is due.
+        """Return the next window to analyse, or None while none is due; amortised O(log cameras).
 
-        Its camera is blocked until `complete` or `give_up`. Amortised O(log cameras).
-        `is_catching_up`: the backlog has all workers but one. A camera that prefers fresh windows
-        then borrows no more time, because new windows would become stale behind its old ones.
+        Its camera gets no other analysis until `complete` or `give_up`.
+
+        `is_catching_up` says that all workers but one are on backlog windows. Idle time then goes
+        to no camera that prefers fresh windows, because its new windows would wait behind the old
+        one.
         """
         queues = self._queues
         queues.note_time(now_us)
@@ -90,7 +93,7 @@ class WindowDispatcher:
         return min((each for each in due_us if each is not None), default=None)
 
     def finish(self, job: ScheduledWindow, cost_us: int) -> CameraQueueState | None:
-        """Release the camera of an analysis; None if its lease has ended."""
+        """Charge a finished analysis and free its camera; returns None if the lease has ended."""
         self._queues.backlog.record_cost(job.queue, cost_us)
         self._shares.spend(job.queue, cost_us - job.estimated_cost_us, self._share)
         camera = self._queues.cameras.get(job.key)
@@ -145,7 +148,7 @@ class WindowDispatcher:
         # The analysis of a late window says nothing about now: the camera stays due, behind others.
         is_late = late_us > LIVE_AGE_US
         interval_us = queues.options.quiet_interval_us + camera.reliability.extra_wait_us
-        camera.last_look_us = now_us - interval_us * is_late
+        camera.last_analysis_us = now_us - interval_us * is_late
         camera.threshold.analysis_started()
         camera.onset_threshold.analysis_started()
         return self._start_analysis(

@@ -16,11 +16,12 @@ from kilocam.recording.types.late_footage import available_since_us
 from kilocam.recording.types.sub_streams import window_stream
 
 WATCH_AFTER_VISIT_US = 20_000_000
-"""Somebody who has just left often comes back, or is followed by others."""
+"""For this long after a moving object, a camera is also analysed between key frames. Somebody who
+has just left often comes back, or is followed by others."""
 
 
 class WindowIntake:
-    """Judges new windows by their packets, and settles those that they replace."""
+    """Judges new windows by their packets, and decides what becomes of those they overtake."""
 
     def __init__(self, queues: CameraQueues) -> None:
         self._queues = queues
@@ -28,7 +29,7 @@ class WindowIntake:
     def offer(
         self, ref: GopRef, position: StreamPosition, now_us: int, partition: int | None = None
     ) -> bool:
-        """Add a window; False if it is known, and then only its onset is checked.
+        """Add a window. Returns False for one that was offered before; only its onset is used then.
 
         `partition` is the leased one, which may be a subpartition; without it, the camera's.
         """
@@ -78,7 +79,10 @@ class WindowIntake:
         return True
 
     def recheck_duty(self, key: CameraKey) -> None:
-        """Call this when a camera's own detections change; its newest window may become urgent."""
+        """Decide again who detects objects in a camera's newest window, which may become urgent.
+
+        Call this when the reports of the camera's built-in detector change.
+        """
         camera = self._queues.cameras.get(key)
         if camera is not None and camera.newest is not None and camera.newest.left_to_camera:
             self._assign_duty(key, camera.newest)
@@ -151,7 +155,10 @@ class WindowIntake:
 
 
 def _judge_watch(camera: CameraQueueState, pending: PendingWindow) -> None:
-    """Where packets and key frames agree that nothing happens, no other frame is decoded."""
+    """Decide whether frames between key frames are analysed, in this window and the one before.
+
+    They are after unusual packets, a recent object or a report of the camera's detector.
+    """
     threshold, complexity = camera.threshold, pending.complexity[0]
     is_unusual = threshold.exceeds(complexity, MAX_LEVEL) or threshold.is_far_from_usual(complexity)
     is_recent = 0 <= pending.start_us - camera.object_us < WATCH_AFTER_VISIT_US

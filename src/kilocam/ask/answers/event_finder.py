@@ -223,7 +223,7 @@ class EventFinder:
         events, has_all = await find()
         if late := self._pending_audio(plan, events, unanalysed_audio):
             self.report_step(
-                Step(did="wait", came="sound is not analysed yet: waiting some seconds")
+                Step(action="wait", result="sound is not analysed yet: waiting some seconds")
             )
             unanalysed_audio = await wait_for_audio_analysis(self.data, late, self._audio_retry_s)
             events, has_all = await find()

@@ -50,7 +50,7 @@ async def look_at(
     An empty `question` asks what the object of an event is doing. The built-in model reads only
     English. Raises like the reads of `CallerData`.
     """
-    finder.report_step(Step(did="model", came="asking the vision model about the pictures"))
+    finder.report_step(Step(action="model", result="asking the vision model about the pictures"))
     request = ActionRequest(
         limit_s=limit_s,
         language=current_language(),

@@ -13,12 +13,7 @@ from kilocam.ask.caller_data import ToolRefused
 from kilocam.ask.headline import Doubt, mark_doubt, mark_verdict
 from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
-from kilocam.ask.text_format import (
-    format_camera,
-    format_clock,
-    join_parts,
-    join_words,
-)
+from kilocam.ask.text_format import format_camera, format_clock, join_parts, join_words
 from kilocam.ask.types import BUILT_IN, CurrentPicture, Reply, Step
 from kilocam.ask.wording.answer_text import count_present, format_answer
 from kilocam.ask.wording.event_text import describe_event, describe_matches, list_events
@@ -132,7 +127,9 @@ async def check_pictures(
         count = len(result.confirmed)
         checked = count + result.rejected_count
         given = {"checked": checked, "total": total, "found": count}
-        finder.report_step(Step(did="look", given=given, came=f"{count} of {checked} show it"))
+        finder.report_step(
+            Step(action="look", arguments=given, result=f"{count} of {checked} show it")
+        )
 
     request = PictureRequest(
         events=_in_order(plan, events),
@@ -150,7 +147,7 @@ async def check_pictures(
     finder.spent_tokens += result.sent_count * estimate_further_tokens(plan.description)
     if result.problem:
         finder.model_problem = result.problem
-        finder.report_step(Step(did="model", came=result.problem))
+        finder.report_step(Step(action="model", result=result.problem))
     if result.unchecked_count == total:
         finder.unchecked_count += total - result.unclear_count
         return result if keeps_unsure else None

@@ -166,4 +166,4 @@ class Conversation:
         return self._finder.spent_tokens + needed <= self._model.max_tokens
 
     def _report(self, text: str) -> None:
-        self._finder.report_step(Step(did="model", came=text))
+        self._finder.report_step(Step(action="model", result=text))

@@ -106,7 +106,7 @@ class Toolbox:
         chips = ", ".join(each.text for each in output.result.chips) if output.result else ""
         shown = {"name": name if name in _TOOLS else "", "arguments": dict(given or {})}
         came = chips or ("done" if output.result else "the call was wrong")
-        self.finder.report_step(Step(did="tool", given=shown, came=came))
+        self.finder.report_step(Step(action="tool", arguments=shown, result=came))
         return output
 
     async def _run(self, name: str, given: Mapping[str, object] | None) -> ToolOutput:

@@ -1,25 +1,25 @@
 """`kilocam camera …`: manages cameras."""
 
 import json
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from http import HTTPStatus
 from typing import Any
 from urllib.parse import unquote
 
 import click
 
-from kilocam.cli.api_client import ApiClient, ServerError, one_line, table_lines
+from kilocam.cli.api_client import ApiClient, ServerError, one_line
 from kilocam.cli.camera_options import CAMERA_OPTIONS
 from kilocam.cli.commands.camera_import import import_, same_camera_option
 from kilocam.cli.discover_command import discover
 from kilocam.cli.login_prompt import brand_option, prompt_password, prompt_url, user_option
 from kilocam.cli.options import client_options, default_option, json_option, tenant_option
+from kilocam.cli.stream_table import stream_lines
 from kilocam.cli.sub_stream_offer import sub_stream
 from kilocam.core.types.camera_address import is_onvif_address, parse_camera_host
 from kilocam.core.types.camera_url import url_login
 
 _SEARCH_S = 90.0
-_HEAD = ("stream", "state", "video", "frames/s", "kbit/s", "GB a day", "use")
 
 
 @click.group()
@@ -189,29 +189,3 @@ def _line(item: dict[str, Any]) -> str:
     elif status["reason"]:
         what += f"; {status['reason']}"
     return f"{item['id']:24} {status['state']:11} {one_line(what)}"
-
-
-def stream_lines(streams: Mapping[str, Any]) -> list[str]:  # Any: JSON of `get_streams`
-    """The lines of the table, and after it the problems of the streams."""
-    lines = table_lines([_HEAD, *map(_row, streams["items"])])
-    if streams["fit"]:
-        lines.append(f"picture of the sub stream: {streams['fit']}")
-    lines += [
-        f"{item['name']} stream: {one_line(item['reason'])}"
-        for item in streams["items"]
-        if item["reason"]
-    ]
-    return lines
-
-
-def _row(item: Mapping[str, Any]) -> tuple[str, ...]:
-    video = f"{one_line(item['codec'])} {item['width']}x{item['height']}" if item["width"] else "-"
-    return (
-        item["name"],
-        item["state"],
-        video + ", sound" * item["has_audio"],
-        f"{item['fps']:g}",
-        f"{item['bitrate_bps'] / 1000:.0f}",
-        f"{item['bytes_per_day'] / 1e9:.1f}",
-        ", ".join(use for use in ("recorded", "analysed") if item[use]) or "none",
-    )

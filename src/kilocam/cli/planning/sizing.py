@@ -247,7 +247,7 @@ def _core_use(need: _Need, cores: int) -> float:
     most = _limits(cores)
     shares = most.shares  # Back-fill has no deadline, so it can use the reserve.
     enrichments = shares.ocr + shares.plates + shares.speech + shares.embeddings
-    enrichments += shares.strong_look
+    enrichments += shares.second_detector
     return max(need.cores / (cores - enrichments), need.scheduling / LOAD / most.analysts)
 
 

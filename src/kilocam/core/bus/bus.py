@@ -46,7 +46,16 @@ from kilocam.core.tasks import supervise
 
 _BUSY_S = 0.05
 _CHECK_SUBJECT = "gops.probe"
-"""Test messages, stored with the window references; no consumer reads them."""
+"""Subject of the test messages that show whether the server can store. They go to the stream of
+windows, and no consumer reads them."""
+_MAX_UNACKNOWLEDGED = 512
+"""The most messages that may wait for the server's acknowledgement."""
+_ACK_S = 5.0
+"""A message fails if the server has not acknowledged it in this time."""
+_CHECK_EVERY_S = 10.0
+"""Interval of the test messages to an external server."""
+_ASK_SYNC_S = 1.0
+"""The wait for the server's configuration; most logins get no answer at all."""
 
 _log = logging.getLogger(__name__)
 
@@ -63,9 +72,9 @@ class Bus:
         schemas: Iterable[Schema],
         *,
         name: str,
-        window: int = 512,
-        ack_s: float = 5.0,
-        check_every_s: float = 10.0,
+        window: int = _MAX_UNACKNOWLEDGED,
+        ack_s: float = _ACK_S,
+        check_every_s: float = _CHECK_EVERY_S,
     ) -> None:
         self._codec = MessageCodec(schemas)
         self._connection = BusConnection(target, name, self._prepare)
@@ -142,13 +151,13 @@ class Bus:
         await self._publisher.attach(session)
 
     async def _ask_sync(self, session: BusSession) -> None:
-        """Find out whether the server syncs before it acknowledges.
+        """Find out whether the server writes a message to disk before it acknowledges it.
 
-        Only its system account can ask.
+        Only a login of the server's system account gets an answer.
         """
         try:
             msg = await session.client.request(
-                "$SYS.REQ.SERVER.PING.JSZ", b'{"config":true}', timeout=1.0
+                "$SYS.REQ.SERVER.PING.JSZ", b'{"config":true}', timeout=_ASK_SYNC_S
             )
             config = json.loads(msg.data)["data"]["config"]
             found = "always" if config.get("sync_always") is True else "late"
@@ -235,7 +244,7 @@ class Bus:
                 await asyncio.sleep(_BUSY_S)
 
     async def send_in_order(self, messages: Iterable[tuple[str, object, str]]) -> int:
-        """Send (subject, value, id) of one stream at once; returns how many of the first it has.
+        """Send (subject, value, id) messages to one stream; return how many were stored.
 
         The server stores each message only right after the one before it, so none overtakes a lost
         one. Pass the others to `send`, which reports their errors.
@@ -256,7 +265,7 @@ class Bus:
         return [*are_stored, False].index(False)
 
     def watch(self, subject: str) -> AsyncGenerator[None]:
-        """Yield whenever messages were sent to a subject, or may have been missed; without end."""
+        """Yield, without end, whenever messages were sent to a subject or may have been missed."""
         return watch_subject(self._connection, subject)
 
     def read(
@@ -289,11 +298,14 @@ class Bus:
         return await read_backlog(self._connection, WINDOWS_STREAM, f"gops.{partition}.>", after)
 
     async def erase(self, stream: str, subject: str, is_erased: Callable[[bytes], bool]) -> None:
-        """Delete stored messages of a subject by their bodies; raises `BusError`."""
+        """Delete the stored messages of a subject whose body `is_erased`; raises `BusError`."""
         await erase_stored_messages(self._connection, stream, subject, is_erased)
 
     async def limit_age(self, age_us: int, now_us: int) -> None:
-        """Delete older windows and events, if their streams keep them; raises `BusError`."""
+        """Delete the messages about windows and events that are older than `age_us`.
+
+        Streams whose own age limit is shorter are left alone. Raises `BusError`.
+        """
         for spec in STREAMS:
             if spec.name != DEAD_LETTERS_STREAM and age_us < spec.max_age_s * 1e6:
                 await purge_old_messages(self._connection, spec.name, now_us - age_us)
@@ -311,7 +323,7 @@ class Bus:
         return KeyValueStore(self._connection, self._publisher, name, kind)
 
     def peers(self, group: str, clock: Clock | None = None) -> PeerGroup:
-        """This process in a group of processes that tell each other things; the caller runs it."""
+        """Join a group of processes that exchange messages; the caller runs the result."""
         return PeerGroup(self._connection, group, clock or SystemClock())
 
     def broadcast(self, topic: str) -> Broadcast:
@@ -329,7 +341,7 @@ class Bus:
         weight: int = 1,
         divide_above: int = DIVIDE_ABOVE,
     ) -> LeaseSet:
-        """Leases of partitions; call this before entering."""
+        """Create a holder of partition leases (see `LeaseSet`); call this before entering."""
         return LeaseSet(
             self.key_value(f"leases_{name}", LeaseValue),
             holder=holder,

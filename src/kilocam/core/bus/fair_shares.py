@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class ShareClaim:
-    """What a holder can work, and what it has."""
+    """The capacity of one holder of leases, and the number of partitions that it holds now."""
 
     weight: int
     """The number of its workers."""

@@ -28,7 +28,7 @@ class LeaseValue:
 
 @dataclass(frozen=True, slots=True)
 class LeaseEntry:
-    """The key of a partition at one revision."""
+    """The holder and epoch of one partition, as stored at one revision of its key."""
 
     partition: int
     holder: str = NOBODY
@@ -44,7 +44,7 @@ class _Seen:
 
 
 class LeaseTable:
-    """The keys of a bucket, as a watch and own writes have shown them.
+    """This holder's copy of the lease bucket, kept current by a watch and by its own writes.
 
     Args:
         bucket: the bucket with the leases.
@@ -70,7 +70,8 @@ class LeaseTable:
         self._on_lease = on_lease
         self._leases: dict[int, LeaseEntry] = {}
         self._epochs: dict[int, int] = {}
-        """The highest epochs; they outlive a bucket that is made again."""
+        """The highest epoch seen for each partition. It is kept when the bucket is created again,
+        so that epochs never fall."""
         self._holders: dict[str, _Seen] = {}
         self._renewals = 0
 
@@ -161,7 +162,7 @@ class LeaseTable:
         return self._leases.get(partition) or LeaseEntry(partition)
 
     def entries_of(self, holder: str) -> list[LeaseEntry]:
-        """The partitions in a holder's name."""
+        """The leases that name a holder as their owner."""
         return [entry for entry in self._leases.values() if entry.holder == holder]
 
     def count_by_holder(self, partitions: Iterable[int]) -> Counter[str]:
@@ -175,7 +176,10 @@ class LeaseTable:
         return [entry for entry in entries if entry.holder not in alive]
 
     async def assign(self, entry: LeaseEntry, holder: str) -> LeaseEntry | None:
-        """Write a new holder; None if the key has changed since `entry`, or again since then."""
+        """Give a partition to a holder by compare-and-set, and return its new entry.
+
+        Returns None if another process changed the key before this write, or right after it.
+        """
         epoch = max(entry.epoch, self._epochs.get(entry.partition, 0)) + (holder == self._me)
         value = LeaseValue(holder, epoch)
         try:

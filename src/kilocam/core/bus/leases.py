@@ -38,6 +38,8 @@ from kilocam.core.tasks import supervise
 
 _NOT_CONNECTED = (BusUnavailable, BusConflict)
 """There is no connection; `BusConnection` has logged the reason."""
+_EXIT_TIMEOUT_S = 3.0
+"""Time limit for returning all leases at the end; those that remain expire."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,9 +85,9 @@ class LeaseSet:
             once.
         ttl_s: a holder that does not renew for this long counts as dead.
         partitions: number of partitions.
-        weight: how much this holder can work, compared with the others.
-        divide_above: more holders than this lease subpartitions.
-        restarter: restarts failed tasks.
+        weight: this holder's capacity, relative to that of the others.
+        divide_above: with more holders than this, subpartitions are leased.
+        on_restart: called when a failed task is started again.
     """
 
     def __init__(
@@ -153,7 +155,7 @@ class LeaseSet:
             self._tasks.cancel()
             await asyncio.wait([self._tasks])
         with suppress(TimeoutError, *_NOT_CONNECTED, RevisionConflict):
-            async with asyncio.timeout(3.0):
+            async with asyncio.timeout(_EXIT_TIMEOUT_S):
                 await asyncio.gather(*(self.release(partition) for partition in list(self._held)))
                 await self._bucket.delete(f"holder.{self._me}")
 
@@ -171,13 +173,16 @@ class LeaseSet:
             async for change in changes:
                 match change:
                     case KeyValueSynced():
-                        if change.anew:
-                            self._table.clear()
-                            self._revoke_all()
-                        self._table.restart_timers()
-                        self._synced = True
+                        self._on_synced(anew=change.anew)
                     case KeyValueChange():
                         self._table.apply(change)
+
+    def _on_synced(self, *, anew: bool) -> None:
+        if anew:
+            self._table.clear()
+            self._revoke_all()
+        self._table.restart_timers()
+        self._synced = True
 
     def _on_lease(self, entry: LeaseEntry) -> None:
         held = self._held.get(entry.partition)
@@ -236,7 +241,7 @@ class LeaseSet:
         return divide_partitions(len(partitions), claims)[self._me]
 
     def _request_return(self, wanted: Sequence[int], fair: int) -> None:
-        """Ask for all partitions but the `fair` oldest of the wanted ones."""
+        """Ask this process to return its surplus: all leases but the `fair` oldest in `wanted`."""
         unasked = [each for each, held in self._held.items() if held.give_back_by == math.inf]
         kept = [partition for partition in unasked if partition in wanted][:fair]
         for partition in reversed(unasked):
@@ -267,7 +272,10 @@ class LeaseSet:
             self._queue_change(LeaseGranted(entry.partition, entry.epoch))
 
     async def _give_up_strays(self) -> None:
-        """Release partitions in our name that we do not hold, as after an unanswered write."""
+        """Free partitions that name this holder although it does not hold them.
+
+        That happens when a write was stored but its acknowledgement was lost.
+        """
         for entry in self._table.entries_of(self._me):
             if entry.partition not in self._held:
                 await self._table.assign(entry, NOBODY)

@@ -16,7 +16,8 @@ from kilocam.core.bus.lease_table import DIVIDED, NOBODY, LeaseEntry, LeaseTable
 from kilocam.core.ids import PARTITIONS, SUBPARTITIONS, subpartitions_of, whole_partition
 
 DIVIDE_ABOVE = 16
-"""More holders would get fewer than four partitions each, so one more would be too large a step."""
+"""With more holders than this, subpartitions are leased. Each holder would get fewer than four
+whole partitions, which cannot be shared evenly."""
 
 _log = logging.getLogger(__name__)
 
@@ -28,7 +29,8 @@ class PartitionDivision:
         table: the leases.
         me: name of this holder.
         partitions: their number; only the `PARTITIONS` of cameras can be divided.
-        divide_above: more holders divide. They join again when half as many are left.
+        divide_above: partitions are divided with more holders than this, and are joined again
+            when half as many are left.
     """
 
     def __init__(self, table: LeaseTable, *, me: str, partitions: int, divide_above: int) -> None:
@@ -40,7 +42,7 @@ class PartitionDivision:
 
     @property
     def partitions(self) -> range:
-        """The numbers that are to be leased."""
+        """The numbers of the units to lease now: subpartitions, or whole partitions."""
         return range(SUBPARTITIONS, 2 * SUBPARTITIONS) if self.is_wanted else self._whole
 
     def can_lease(self, partition: int) -> bool:
@@ -50,7 +52,10 @@ class PartitionDivision:
         return self._table.entry(whole_partition(partition)).holder == DIVIDED
 
     def decide(self, weights: Mapping[str, int]) -> None:
-        """Decide by the live holders. Between the two limits, the state of most partitions wins."""
+        """Decide from the number of live holders whether subpartitions are wanted.
+
+        Between `divide_above` and half of it, the present state of most partitions is kept.
+        """
         is_divided = 2 * len(self._table.entries_of(DIVIDED)) > PARTITIONS
         is_wanted = len(self._whole) == PARTITIONS and len(weights) > self._divide_above // (
             2 if is_divided else 1
@@ -72,7 +77,10 @@ class PartitionDivision:
             await asyncio.gather(*(self._join(each, weights) for each in divided))
 
     async def _join(self, whole: LeaseEntry, weights: Mapping[str, int]) -> None:
-        """D3; the caller then frees what is in its name without being held."""
+        """Make a divided partition whole again (D3), unless a live holder has a subpartition.
+
+        The subpartitions stay in this holder's name, and the caller frees them.
+        """
         parts = [self._table.entry(number) for number in subpartitions_of(whole.partition)]
         if any(part.holder in weights for part in parts):
             return

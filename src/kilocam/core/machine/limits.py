@@ -57,7 +57,7 @@ class CoreShares:
     states: float = 0.25
     speech: float = 0.5
     embeddings: float = 0.1
-    strong_look: float = 0.25
+    second_detector: float = 0.25
     backfill: float = 0.5
 
     @property
@@ -178,6 +178,6 @@ def _shares(settings: AnalysisSettings, factor: float) -> CoreShares:
         parcels=small.parcels * factor,
         speech=choose(settings.speech_share, small.speech),
         embeddings=choose(settings.embedding_share, small.embeddings),
-        strong_look=choose(settings.strong_share, small.strong_look),
+        second_detector=choose(settings.strong_share, small.second_detector),
         backfill=choose(settings.backfill_share, small.backfill),
     )

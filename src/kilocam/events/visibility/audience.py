@@ -12,7 +12,7 @@ from uuid import UUID
 
 from kilocam.core import HOUR_US
 from kilocam.core.database import TenantDatabase, Transaction
-from kilocam.core.database.transaction import current_views, reading_through
+from kilocam.core.database.table_views import current_views, reading_through
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.events.moves import whole_event
 from kilocam.events.partitions import earliest_row_us
@@ -22,7 +22,7 @@ from kilocam.events.types import Event
 from kilocam.events.visibility.masked_events import has_hidden_picture, mask_event
 from kilocam.events.visibility.masked_tables import MaskedTables
 from kilocam.fleet.access import Caller, sees_unmasked
-from kilocam.fleet.access.caller import is_for_outside, marking_outside
+from kilocam.fleet.access.outside import is_for_outside, marking_outside
 
 
 @contextmanager

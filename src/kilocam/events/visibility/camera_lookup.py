@@ -30,17 +30,13 @@ from kilocam.events import (
 from kilocam.events.imported_ranges import ImportedRanges
 from kilocam.events.kinds.event_attributes import STATE
 from kilocam.events.kinds.reported_events import FAULT_LABELS, SIGNAL_LABELS
-from kilocam.events.plates.disclosure import (
-    disclose_face,
-    disclose_plate,
-    is_masked,
-)
+from kilocam.events.plates.disclosure import disclose_face, disclose_plate, is_masked
 from kilocam.events.visibility.audience import for_caller, load_masks, show_events
 from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.events.visibility.stream_choice import StreamChooser, StreamRequest
 from kilocam.fleet import CameraRuleStore, Fleet, FleetNotFound, FleetUnavailable
 from kilocam.fleet.access import Caller, Problem, sees_unmasked
-from kilocam.fleet.access.caller import is_for_outside
+from kilocam.fleet.access.outside import is_for_outside
 from kilocam.fleet.names.known_names import NO_PEOPLE, KnownNames, KnownPeople
 from kilocam.fleet.people.directory import PeopleDirectory
 from kilocam.fleet.plates.lists import PlateDirectory

@@ -1,12 +1,11 @@
 """An authenticated caller, and the checks of its role."""
 
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
-from contextvars import ContextVar
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 
 from kilocam.fleet import DEFAULT_TENANT, SYSTEM, AuditEntry, AuditLog, Principal, Role
+from kilocam.fleet.access.outside import is_for_outside
 from kilocam.fleet.access.problem import Problem
 from kilocam.fleet.errors import missing_camera
 
@@ -19,7 +18,6 @@ LIVE_ENDPOINTS = frozenset({
 """All that a wall screen may do."""
 NO_CAMERA = "-"
 """No valid id, so a filter with it finds nothing."""
-_is_for_outside = ContextVar("is_for_outside", default=False)
 
 
 class Reach(Enum):
@@ -158,21 +156,6 @@ class Caller:
                 detail=detail[:1000],
             )
             self.audit_log.add(entry, repeats=repeats)
-
-
-@contextmanager
-def marking_outside() -> Iterator[None]:
-    """Mark work whose result leaves Kilocam: masks then apply to every caller, whatever its role.
-
-    Use `for_outside` of `events.visibility`, which also hides stored events.
-    """
-    with _is_for_outside.set(True):
-        yield
-
-
-def is_for_outside() -> bool:
-    """Whether the result goes to a language model, an output, a mail or a message."""
-    return _is_for_outside.get()
 
 
 def sees_unmasked(caller: Caller) -> bool:

@@ -5,7 +5,9 @@ Never does: record or read footage, use the database, decrypt the address of a c
 Start reading at: `records.py`, then `planner.py`; docs/design/machines.md has the design.
 """
 
+from kilocam.fleet.machines.clock_offsets import clock_offsets
 from kilocam.fleet.machines.errors import MachineConflict, MachineError, MachineNotFound
+from kilocam.fleet.machines.lease_timer import LEASE_S
 from kilocam.fleet.machines.machine_lease import MachineLease
 from kilocam.fleet.machines.orders import OrderName, forget_machine
 from kilocam.fleet.machines.planner import make_plan
@@ -17,12 +19,11 @@ from kilocam.fleet.machines.records import (
     MachineReport,
     PlacementPlan,
     RecordedCameras,
-    UncopiedFootage,
-    describe_loss,
 )
 from kilocam.fleet.machines.registry import PLAN_NAME, MachineRegistry
 from kilocam.fleet.machines.states import MachineState, StateName, describe_machines
-from kilocam.fleet.machines.view import LEASE_S, MAX_OFFSET_US, RENEW_S, MachinesView, clock_offsets
+from kilocam.fleet.machines.uncopied import UncopiedFootage, describe_loss
+from kilocam.fleet.machines.view import MAX_OFFSET_US, RENEW_S, MachinesView
 
 __all__ = [
     "CAMERA_LISTS",

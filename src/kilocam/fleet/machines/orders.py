@@ -3,15 +3,10 @@
 from typing import Literal
 
 from kilocam.fleet.machines.errors import MachineConflict
-from kilocam.fleet.machines.records import (
-    Declaration,
-    MachineOrder,
-    MachineReport,
-    RecordedCameras,
-    describe_loss,
-)
+from kilocam.fleet.machines.records import Declaration, MachineOrder, MachineReport, RecordedCameras
 from kilocam.fleet.machines.registry import MachineRegistry
 from kilocam.fleet.machines.states import MachineState
+from kilocam.fleet.machines.uncopied import describe_loss
 
 OrderName = Literal["drain", "resume", "remove"]
 

@@ -10,7 +10,7 @@ from typing import Annotated, ClassVar, Literal, Self
 from pydantic import BaseModel, ConfigDict, Field
 
 from kilocam.core.failures import FailureReport
-from kilocam.core.units import format_size, format_time
+from kilocam.fleet.machines.uncopied import UncopiedFootage
 
 PROTOCOL = 1
 CAMERA_LISTS = 16
@@ -39,31 +39,6 @@ class SharedValue(BaseModel):
             return cls.model_validate_json(zlib.decompressobj().decompress(packed, _MAX_BYTES))
         except zlib.error as error:
             raise ValueError(str(error)) from None
-
-
-class UncopiedFootage(BaseModel):
-    """The files of a machine that have no copy in an object store, including open ones."""
-
-    model_config = ConfigDict(frozen=True)
-
-    size: int = 0
-    first_us: int = 0
-    last_us: int = 0
-    is_being_copied: bool = False
-    """The machine has an object store."""
-
-
-def describe_loss(machine: str, uncopied: UncopiedFootage | None) -> str:
-    """What only a machine has; empty if it is known to have nothing."""
-    if uncopied is None:
-        return f"machine {machine} has not reported which footage only it has"
-    if not uncopied.size:
-        return ""
-    # Tails of open files may be in the store, and two machines record a camera during its move.
-    return (
-        f"only machine {machine} has up to {format_size(uncopied.size)} of footage, recorded "
-        f"between {format_time(uncopied.first_us)} and {format_time(uncopied.last_us)}"
-    )
 
 
 class MachineReport(SharedValue):

@@ -8,14 +8,10 @@ from pydantic import BaseModel, ConfigDict
 
 from kilocam.core.failures import FailureReport
 from kilocam.core.versions import is_too_old, version_key
-from kilocam.fleet.machines.records import (
-    PROTOCOL,
-    MachineReport,
-    PlacementPlan,
-    UncopiedFootage,
-    describe_loss,
-)
-from kilocam.fleet.machines.view import MAX_OFFSET_US, MachinesView, clock_offsets
+from kilocam.fleet.machines.clock_offsets import clock_offsets
+from kilocam.fleet.machines.records import PROTOCOL, MachineReport, PlacementPlan
+from kilocam.fleet.machines.uncopied import UncopiedFootage, describe_loss
+from kilocam.fleet.machines.view import MAX_OFFSET_US, MachinesView
 
 StateName = Literal["running", "draining", "drained", "refused", "away"]
 

@@ -1,42 +1,12 @@
 """What one process knows of all machines: the content of their bucket, and who is away."""
 
-import math
 from dataclasses import dataclass, field
 
 from kilocam.core.versions import is_too_old
 from kilocam.fleet.machines import records
+from kilocam.fleet.machines.lease_timer import LeaseTimer
 
 RENEW_S = 1.0
-LEASE_S = 5.0
-_PAUSE_S = 2.5
-"""Without any renewal for this long, the fault may be with the queue or with this process."""
-_GRACE_S = 7.0
-"""Added to all leases after such a pause, for machines that have to connect again."""
-
-
-class LeaseTimer:
-    """The time at which each lease ends, by a monotonic clock."""
-
-    def __init__(self) -> None:
-        self._ends: dict[str, float] = {}
-        self._last_s = -math.inf
-        self.ended: set[str] = set()
-
-    def renew(self, name: str, now_s: float) -> None:
-        """Count a renewal, and end the leases that are overdue."""
-        after_pause = now_s - self._last_s > _PAUSE_S
-        self._last_s = now_s
-        self.ended.discard(name)
-        is_new = name not in self._ends  # perhaps the last renewal before an outage
-        self._ends[name] = now_s + LEASE_S + (_GRACE_S if is_new else 0)
-        if after_pause:
-            self._ends = dict.fromkeys(self._ends, now_s + LEASE_S + _GRACE_S)
-        self.ended |= {other for other, end_s in self._ends.items() if end_s < now_s}
-
-    def forget(self, name: str) -> None:
-        """Remove a lease."""
-        self._ends.pop(name, None)
-        self.ended.discard(name)
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,22 +89,3 @@ class MachinesView:
 
 MAX_OFFSET_US = 1_000_000
 """A clock that differs more from the others is reported, and corrected for footage."""
-
-
-def clock_offsets(view: MachinesView) -> dict[str, int]:
-    """How far the clock of each machine is ahead of the installation's time.
-
-    That time is the median of all clocks, with that of the queue as one of them. So one wrong clock
-    is outvoted, wherever it is. Machines that are away count, too: a failure must not shift the
-    time. A machine that is alone is right.
-    """
-    offsets = {
-        name: report.clock_offset_us
-        for name, report in view.reports.items()
-        if report.clock_offset_us is not None
-    }
-    if not offsets:
-        return {}
-    votes = sorted([*offsets.values(), 0] if len(view.reports) > 1 else offsets.values())
-    median = min(votes[(len(votes) - 1) // 2], votes[len(votes) // 2], key=abs)
-    return {name: offset_us - median for name, offset_us in offsets.items()}

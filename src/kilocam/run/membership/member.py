@@ -56,6 +56,10 @@ _CLOCK_WAIT_S = 8.0
 _MAX_FAILURES = 100
 _CPU_EVERY_S, _CPU_STEP = 30.0, 0.05
 """Each change of a report makes all machines check their plan."""
+_LAST_REPORT_S = 2.0
+"""Time limit for telling the others that this machine stops."""
+_PROBE_EVERY_S, _PROBE_TIMEOUT_S = 5.0, 3.0
+_FAILURES_EVERY_S = 5.0
 
 _log = logging.getLogger(__name__)
 
@@ -109,7 +113,7 @@ class MachineMember:
             "publishing the cameras of the settings file": (self._declare, 0.5),
             "following erasures": (self._follow_erasures, 1),
             "writing the list of machines": (self._show, 0.25),
-            "reading the failures of processes": (self._read_failures, 5.0),
+            "reading the failures of processes": (self._read_failures, _FAILURES_EVERY_S),
             "measuring the CPU load": (self._measure_cpu, _CPU_EVERY_S),
         }
         if self._recording is not None:
@@ -118,7 +122,7 @@ class MachineMember:
             steps["finding this machine's address"] = self._find_address, 5
             steps["finding footage without a copy"] = self._find_uncopied, 1
         if {"api", "analyst", "edge"}.intersection(self._roles):
-            steps["probing footage servers"] = self._probe, 5.0
+            steps["probing footage servers"] = self._probe, _PROBE_EVERY_S
         return {name: partial(_repeat, name, *step) for name, step in steps.items()}
 
     # -- the lease -------------------------------------------------------------------------------
@@ -174,7 +178,7 @@ class MachineMember:
     async def leave(self) -> None:
         """Tell the others at once. A machine without footage leaves the list."""
         with suppress(TimeoutError, BusError):
-            async with asyncio.timeout(2.0):
+            async with asyncio.timeout(_LAST_REPORT_S):
                 for _ in range(2):  # the revision is unknown after a cancelled renewal
                     await self._lease.renew(self._report(has_stopped=True))
                 if self._recording is None:
@@ -292,7 +296,7 @@ async def _repeat(name: str, step: Callable[[], Awaitable[None]], every_s: float
 async def _answers(address: str) -> bool:
     host, _, port = address.rpartition(":")
     try:
-        async with asyncio.timeout(3.0):
+        async with asyncio.timeout(_PROBE_TIMEOUT_S):
             _, writer = await asyncio.open_connection(host.strip("[]"), int(port))
     except OSError, ValueError:
         return False

@@ -44,6 +44,8 @@ _CALM_TICK_S = 3.0  # for a child that is ready, while it is too early for a sta
 _OUTPUT_LIMIT = 4 << 20
 _PASSED_ON = ("PATH", "LANG", "LC_ALL", "TZ")
 _CRASH_COUNT, _CRASH_SPAN_S = 5, 900.0
+_KILL_S = 5.0
+"""The wait for a killed process to end; one that is stuck in the kernel may not."""
 
 _log = logging.getLogger(__name__)
 
@@ -394,7 +396,7 @@ async def _wait_for_exit(process: ProcessGroup, event: asyncio.Event, timeout_s:
 
 async def _kill(process: ProcessGroup, reason: str) -> str:
     process.kill()
-    await asyncio.wait([process.exited], timeout=5.0)
+    await asyncio.wait([process.exited], timeout=_KILL_S)
     if process.exited.done():
         return reason
     return (

@@ -14,7 +14,7 @@ from kilocam.core import CameraKey
 from kilocam.core.types.turned_away import drawn_masks
 from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.fleet.access import Caller, Problem
-from kilocam.fleet.access.caller import is_for_outside
+from kilocam.fleet.access.outside import is_for_outside
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
 from kilocam.fleet.tenant_choices import SWITCH_NAMES, load_privacy_switches
 from kilocam.recording.types.sub_streams import camera_of

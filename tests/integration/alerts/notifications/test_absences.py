@@ -22,7 +22,7 @@ from kilocam.analysis import SkipReason
 from kilocam.core import format_time
 from kilocam.events import BackfillRequestStore, CameraFaultStore, DisabledClassLog, WindowWriter
 from kilocam.events.kinds.reported_events import FaultVerdict
-from kilocam.sites.regions.site_setups import AllAbilities
+from kilocam.sites.regions.camera_abilities import AllAbilities
 from kilocam.sites.regions.zones import AllZones
 
 pytestmark = pytest.mark.asyncio

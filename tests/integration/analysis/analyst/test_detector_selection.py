@@ -104,7 +104,7 @@ class SelectionScenario:
             self.bus,
             SystemClock(),
             self.status_file,
-            look_command=command,
+            detect_command=command,
         )
         self.pool: AnalysisPool | None = None
 
@@ -208,7 +208,7 @@ async def test_bad_canary_is_rolled_back_while_the_detector_runs(
                 window = Window(
                     tenant="default", camera=key.camera, start_us=T0, end_us=T0 + 2_000_000
                 )
-                stage.models.looked(
+                stage.models.on_analysed(
                     AnalysisSummary(
                         key=key,
                         window=window,

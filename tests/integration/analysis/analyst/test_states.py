@@ -33,12 +33,7 @@ from kilocam.core.failures import current_failures, task_failure
 from kilocam.core.ids import make_timed_id
 from kilocam.core.operations import NewOperation, OperationKind, OperationStore, OperationWorker
 from kilocam.core.types.operation_kinds import HISTORY_KIND
-from kilocam.events import (
-    CameraFaultStore,
-    EventFilter,
-    EventQueries,
-    WindowWriter,
-)
+from kilocam.events import CameraFaultStore, EventFilter, EventQueries, WindowWriter
 from kilocam.events.kinds.analysis_results import Contribution, TimedBox
 from kilocam.events.kinds.reported_events import FaultVerdict
 from kilocam.events.kinds.state_boxes import BoxState, StateExample, StateWords
@@ -141,7 +136,7 @@ class Yard:
             window, task = window_at(second), GreyPictureTask(key=KEY, footage=footage_at(second))
             self.clock.now = window.end_us
             await self.rules.of_camera(KEY)
-            self.service.looked(
+            self.service.on_analysed(
                 AnalysisSummary(
                     key=KEY,
                     window=window,

@@ -110,7 +110,7 @@ async def _tried(
             key = CameraKey("default", f"cam{number}")
             at = T0 + number % 10 * 2_000_000
             window = Window(tenant="default", camera=key.camera, start_us=at, end_us=at + 2_000_000)
-            comparing.looked(
+            comparing.on_analysed(
                 AnalysisSummary(
                     key=key,
                     window=window,

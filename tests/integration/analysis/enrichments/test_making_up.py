@@ -17,13 +17,13 @@ from testlib.postgres import PostgresServer
 from tests.fakes.database_templates import create_footage_days, filled_installation
 from tests.fakes.encoded_footage import T0, Recording, encode, record
 from tests.fakes.enrichments import analyst_enrichments, runner_of
-from tests.unit.analysis.enrichments.strong_look.test_second_opinion import Embedder, Parts
+from tests.unit.analysis.enrichments.second_detector.test_second_opinion import Embedder, Parts
 
 from kilocam.analysis import PIPELINE_VERSION, Contribution, TimedBox, WindowResult, event_id
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.enrichments.plates.service import PlateService
 from kilocam.analysis.enrichments.runner import EnrichmentRunner
-from kilocam.analysis.enrichments.strong_look.service import StrongLookService
+from kilocam.analysis.enrichments.second_detector.service import SecondDetectorService
 from kilocam.analysis.pictures import StoredPieces
 from kilocam.core import CameraKey, Window
 from kilocam.core.background import in_background
@@ -33,13 +33,7 @@ from kilocam.core.ids import subpartitions_of
 from kilocam.core.machine.limits import CoreShares
 from kilocam.core.settings import Settings
 from kilocam.core.types.plates import plate_key
-from kilocam.events import (
-    BackfillQueue,
-    DisabledClassLog,
-    EventFilter,
-    EventQueries,
-    WindowWriter,
-)
+from kilocam.events import BackfillQueue, DisabledClassLog, EventFilter, EventQueries, WindowWriter
 from kilocam.events.backfill.disabled_classes import SPAN_US
 from kilocam.events.kinds.analysis_results import BackfillRange, BackfillResult
 from kilocam.events.kinds.stored_analysis import MAX_AGE_US
@@ -248,7 +242,7 @@ async def test_unknown_thing_gets_its_class_after_a_second_crash(database: Tenan
         replace(stored.window, start_us=T0 + 1), [replace(named, label="dog")]
     )
     for footage in (Footage(), Parts()):
-        service = StrongLookService(
+        service = SecondDetectorService(
             footage=footage,
             clock=clock,
             workers=Parts(),

@@ -94,7 +94,7 @@ class Porch:
             grey=grey_of(self.scenes[at_s // SCENE_S]),
             has_audio=False,
         )
-        service.looked(summary)
+        service.on_analysed(summary)
 
     async def watch(self, from_s: int = 0, to_s: int = 0, step_s: int = 2) -> ParcelService:
         """A new analyst has the camera for some time."""

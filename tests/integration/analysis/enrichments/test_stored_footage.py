@@ -211,7 +211,7 @@ async def test_plugin_adds_tags_and_a_broken_one_is_named(database, film, instal
 
 
 @pytest.mark.full
-async def test_strong_look_names_an_unknown_thing(database, film) -> None:
+async def test_second_detector_names_an_unknown_thing(database, film) -> None:
     with added_models("siglip2-base", "detr-resnet-50"):
         async with analyst(database, film) as it:
             it.only("strong_look", "plates")

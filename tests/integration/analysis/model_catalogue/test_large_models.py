@@ -7,7 +7,7 @@ import pytest
 from testlib.large_models import link_model
 
 from kilocam.analysis.detection.detector import THRESHOLD
-from kilocam.analysis.enrichments.strong_look.detr import DetrDetector
+from kilocam.analysis.enrichments.second_detector.detr import DetrDetector
 from kilocam.analysis.model_catalogue.trial import known_picture, try_joint_model
 from kilocam.analysis.models.manifest import STRONG_MODEL, Model, load_model
 from kilocam.events.kinds.model_states import DESCRIPTION_MODEL

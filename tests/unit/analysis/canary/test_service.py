@@ -94,10 +94,10 @@ class RunningService:
             on_decision=self.decisions.append,
         )
 
-    def looked(self, key: CameraKey = GATE, *, busy: bool = True) -> None:
+    def on_analysed(self, key: CameraKey = GATE, *, busy: bool = True) -> None:
         start = self.clock.now
         window = Window(tenant=key.tenant, camera=key.camera, start_us=start, end_us=start + 2 * S)
-        self.service.looked(
+        self.service.on_analysed(
             AnalysisSummary(
                 key=key,
                 window=window,
@@ -133,7 +133,7 @@ async def _running(options: CanaryOptions = OPTIONS) -> AsyncIterator[RunningSer
 async def test_detections_are_added_to_the_trial() -> None:
     async with _running() as stage:
         stage.workers.candidate = ()
-        stage.looked()
+        stage.on_analysed()
         await stage.until(lambda: stage.store.trial.tally.looks == 1)
         assert stage.store.trial.tally == CanaryCounts(
             looks=1,
@@ -142,7 +142,7 @@ async def test_detections_are_added_to_the_trial() -> None:
             candidate_cost_us=20,
         )
         stage.clock.advance(10 * S)
-        stage.looked()  # the same person stands there: counted once
+        stage.on_analysed()  # the same person stands there: counted once
         await stage.until(lambda: stage.store.trial.tally.looks == 2)
         assert stage.store.trial.tally.all_kinds == DetectorAgreement(known=1, missed=1)
 
@@ -151,8 +151,8 @@ async def test_detections_are_added_to_the_trial() -> None:
 async def test_quiet_camera_is_compared_less_often() -> None:
     async with _running() as stage:
         for second in range(60):
-            stage.looked(GATE, busy=True)
-            stage.looked(YARD, busy=False)
+            stage.on_analysed(GATE, busy=True)
+            stage.on_analysed(YARD, busy=False)
             waiting = stage.count("wished")
             await stage.until(
                 lambda waiting=waiting: stage.count("compared") == waiting  # type: ignore[misc] # bound now
@@ -167,14 +167,14 @@ async def test_quiet_camera_is_compared_less_often() -> None:
 async def test_slow_candidate_skips_comparisons_and_each_is_counted_once() -> None:
     async with _running() as stage:
         stage.workers.gate.clear()
-        stage.looked(GATE)
+        stage.on_analysed(GATE)
         await stage.until(lambda: len(stage.workers.tasks) == 1)
         for _ in range(3):
             stage.clock.advance(10 * S)
-            stage.looked(GATE)
-        stage.looked(YARD)
+            stage.on_analysed(GATE)
+        stage.on_analysed(YARD)
         stage.clock.advance(50 * S)
-        stage.looked(YARD)
+        stage.on_analysed(YARD)
         stage.clock.advance(20 * S)  # the gate's is too old now
         stage.workers.gate.set()
         await stage.until(lambda: stage.count("compared") == 2)
@@ -189,8 +189,8 @@ async def test_slow_candidate_skips_comparisons_and_each_is_counted_once() -> No
 @pytest.mark.asyncio
 async def test_share_without_cameras_is_reported() -> None:
     async with _running(replace(OPTIONS, camera_share=1e-9)) as stage:
-        stage.looked(GATE)
-        stage.looked(YARD)
+        stage.on_analysed(GATE)
+        stage.on_analysed(YARD)
         await stage.until(lambda: bool(stage.service.problem))
         assert "2 cameras" in stage.service.problem
         assert "analysis.canary_share" in stage.service.problem
@@ -201,10 +201,10 @@ async def test_share_without_cameras_is_reported() -> None:
 async def test_missing_footage_is_no_failure_of_the_candidate() -> None:
     async with _running() as stage:
         stage.workers.errors.append(FootageError("no picture"))
-        stage.looked()
+        stage.on_analysed()
         await stage.until(lambda: stage.count("unreadable") == 1)
         stage.footage.failing = True
-        stage.looked(YARD)
+        stage.on_analysed(YARD)
         await stage.until(lambda: stage.count("unreadable") == 2)
         add_calls = stage.store.add_calls
         await stage.until(lambda: stage.store.add_calls > add_calls + 1)
@@ -219,7 +219,7 @@ async def test_failing_candidate_is_rolled_back(error: Exception) -> None:
         for number in range(9):
             if stage.decisions:
                 break
-            stage.looked(CameraKey("default", f"cam{number}"))
+            stage.on_analysed(CameraKey("default", f"cam{number}"))
             failed = number + 1
             await stage.until(
                 lambda failed=failed: stage.store.trial.tally.failed == failed  # type: ignore[misc] # bound now
@@ -232,7 +232,7 @@ async def test_failing_candidate_is_rolled_back(error: Exception) -> None:
         assert len(trial.why) < 400
         assert stage.service.trial == trial
         stage.clock.advance(60 * S)
-        stage.looked()
+        stage.on_analysed()
         await asyncio.sleep(0.05)
         assert len(stage.workers.tasks) == 3
 
@@ -254,7 +254,7 @@ async def test_counts_are_kept_during_a_store_outage() -> None:
     async with _running() as stage:
         await stage.until(lambda: stage.store.add_calls > 0)
         stage.store.failures = 1
-        stage.looked()
+        stage.on_analysed()
         await stage.until(lambda: stage.store.failures == 0)
         await stage.until(lambda: stage.store.trial.tally.looks == 1)
 
@@ -263,12 +263,12 @@ async def test_counts_are_kept_during_a_store_outage() -> None:
 async def test_cameras_of_lost_partitions_are_not_compared() -> None:
     async with _running() as stage:
         stage.workers.gate.clear()
-        stage.looked(YARD)
+        stage.on_analysed(YARD)
         await stage.until(lambda: len(stage.workers.tasks) == 1)
-        stage.looked(GATE)
+        stage.on_analysed(GATE)
         stage.service.dropped(GATE.partition)
         stage.workers.gate.set()
         stage.clock.advance(10 * S)
-        stage.looked(YARD)
+        stage.on_analysed(YARD)
         await stage.until(lambda: stage.count("compared") == 2)
         assert {task.key for task in stage.workers.tasks} == {YARD}

@@ -80,6 +80,6 @@ async def test_audio_goes_on_while_the_progress_of_another_tenant_hangs() -> Non
     service = AudioService(parts, clock, parts, parts, is_wanted=is_wanted)
     for key in (GATE, FROZEN):
         summary = AsyncMock(AnalysisSummary, key=key, has_audio=True, since_us=1)
-        service.looked(summary)
+        service.on_analysed(summary)
     async with in_background(runner_of(service).run()):
         await until(lambda: asked == [GATE])

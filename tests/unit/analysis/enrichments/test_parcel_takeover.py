@@ -38,7 +38,7 @@ def analyst(folder):
 @pytest.mark.asyncio
 async def test_waiting_change_holds_the_checkpoint(tmp_path):
     runner, parcels = analyst(tmp_path)
-    runner.looked(LIVE)
+    runner.on_analysed(LIVE)
     watch, loop = await parcels.service.take(), runner.loops[parcels.name]
     watch.replay_us, watch.waiting = None, [Mock(before_us=CHANGED_US)]
     await loop._check()
@@ -52,9 +52,9 @@ async def test_new_owner_reads_from_the_checkpoint(tmp_path, has_looked):
     (runner, parcels), progress = analyst(tmp_path), AsyncMock()
     progress.load.return_value, progress.load_analysis.return_value = {parcels.name: CHANGED_US}, []
     if has_looked:
-        runner.looked(LIVE)
+        runner.on_analysed(LIVE)
     following = runner.follow_partitions(progress, lambda: [GATE.partition])
     async with asyncio.timeout(30), in_background(following):
         await until(lambda: progress.save.await_count)
-    runner.looked(LIVE)
+    runner.on_analysed(LIVE)
     assert (await parcels.service.take()).replay_us < CHANGED_US

@@ -118,7 +118,7 @@ async def test_verdict_waits_for_the_database_and_a_turn_is_no_fault():
             grey, blocks = picture(light, number)
             at_us = number * 6 * S
             window = Window(tenant="default", camera="gate", start_us=at_us, end_us=at_us)
-            service.looked(
+            service.on_analysed(
                 AnalysisSummary(
                     key=GATE,
                     window=window,
@@ -173,7 +173,7 @@ class RestartedCamera:
             self.count += 1
             (grey, blocks), at_us = picture(light, self.count), self.count * 6 * S
             window = Window(tenant="default", camera="gate", start_us=at_us, end_us=at_us)
-            self.service.looked(
+            self.service.on_analysed(
                 AnalysisSummary(
                     key=GATE,
                     window=window,

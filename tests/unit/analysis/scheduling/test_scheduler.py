@@ -372,7 +372,7 @@ def test_overload_limits_analysis_to_key_frames_and_reduces_the_backlog_share() 
         assert job.previous is None or turn < 100
         harness.complete(job, found=True)
     assert harness.scheduler.key_frames_only
-    assert harness.scheduler.gate_level == MAX_LEVEL
+    assert harness.scheduler.threshold_level == MAX_LEVEL
     assert 0.10 < queues[100:].count(WindowQueue.BACKLOG) / 300 < 0.15
 
     for turn in range(400, 1000):  # only one camera is left
@@ -380,7 +380,7 @@ def test_overload_limits_analysis_to_key_frames_and_reduces_the_backlog_share() 
         harness.offer("a", turn)
         harness.analyse_until_live()
     assert not harness.scheduler.key_frames_only
-    assert harness.scheduler.gate_level < MAX_LEVEL
+    assert harness.scheduler.threshold_level < MAX_LEVEL
 
 
 def test_backlog_does_not_make_up_for_its_smaller_share_in_an_overload() -> None:
@@ -399,7 +399,7 @@ def test_late_windows_do_not_count_as_overload() -> None:
     for start in range(0, 1900, 2):
         harness.offer("a", start)
     assert not harness.scheduler.key_frames_only
-    assert harness.scheduler.gate_level == MIN_LEVEL
+    assert harness.scheduler.threshold_level == MIN_LEVEL
 
 
 def test_analysis_of_a_late_window_does_not_delay_the_next() -> None:
@@ -771,7 +771,7 @@ def test_waiting_quiet_cameras_raise_the_level_before_busy_windows_are_missed() 
                 harness.complete(job, found=job.key.camera == "busy")
                 is_busy = job.key.camera == "busy" and job.queue is WindowQueue.LIVE
                 busy_windows += is_busy and harness.now >= 20  # at first all are due at once
-        return harness.scheduler.gate_level, harness.scheduler.key_frames_only, busy_windows
+        return harness.scheduler.threshold_level, harness.scheduler.key_frames_only, busy_windows
 
     assert after_a_minute(8) == (0.85, False, 20)
     assert after_a_minute(25) == (pytest.approx(0.99, abs=0.02), False, 20)
@@ -874,7 +874,7 @@ def _level_after_audits(harness: SchedulerWithClock, *, moved: bool) -> float:
         harness.offer("yard", start, complexity=90)
         while (job := harness.take()) is not None:
             harness.scheduler.complete(job, cost_us=50_000, changed=False, found=False, moved=moved)
-    return harness.scheduler.gate_level
+    return harness.scheduler.threshold_level
 
 
 def test_audits_with_motion_lower_the_level() -> None:
@@ -894,7 +894,7 @@ def test_overload_does_not_change_the_miss_rate_level() -> None:
     for start in range(0, 120, 2):  # busy windows without analysis
         harness.now = float(start)
         harness.offer("street", start)
-    level_under_load = harness.scheduler.gate_level
+    level_under_load = harness.scheduler.threshold_level
     assert level_under_load > MIN_LEVEL
     assert _level_after_audits(harness, moved=True) == level_under_load
 

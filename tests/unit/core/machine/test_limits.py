@@ -60,7 +60,7 @@ def test_settings_have_priority() -> None:
     limits = machine_limits(64, GB, settings)
     assert (*counts(limits), limits.spare_workers) == (30, 4, 3, 2, 0)
     assert [limits.workers_of(number) for number in range(4)] == [8, 8, 7, 7]
-    assert limits.shares.strong_look == 0
+    assert limits.shares.second_detector == 0
     assert (limits.database_connections, limits.database_workers) == (77, 0)
     assert limits.database_cache_bytes == GB
 

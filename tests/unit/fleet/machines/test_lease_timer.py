@@ -1,4 +1,4 @@
-from kilocam.fleet.machines.view import LEASE_S, LeaseTimer
+from kilocam.fleet.machines.lease_timer import LEASE_S, LeaseTimer
 
 
 def renew(timer: LeaseTimer, names: str, start_s: int, end_s: int) -> None:

@@ -118,7 +118,7 @@ async def test_share_that_is_set_is_divided_among_the_analysts_that_run(tmp_path
     report(home, {"analyst-0": 0, "analyst-1": 0, "api-0": 0})
     given = asyncio.Queue()
     async with in_background(follow_shares(home.data.run, home.limits, given.put_nowait)):
-        assert [(await given.get()).strong_look for _ in range(2)] == [0.5, 0.25]
+        assert [(await given.get()).second_detector for _ in range(2)] == [0.5, 0.25]
 
 
 def test_analyst_starts_with_the_newest_baselines_of_all(tmp_path):

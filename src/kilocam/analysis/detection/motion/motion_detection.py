@@ -21,13 +21,15 @@ from kilocam.core.types.geometry import Box
 
 WIDTH, HEIGHT = 96, 54
 LEARN_US = 30_000_000
-"""Time constant of the background in unchanged cells."""
+"""Time constant with which the background follows the picture in unchanged cells."""
 ABSORB_US = 180_000_000
-"""Time constant of the background in changed cells: a parked car becomes background in minutes."""
+"""Time constant with which the background follows changed cells: a parked car joins it in
+minutes."""
 MAX_CHANGED_US = 6_000_000
-"""Most time that one picture adds to the learning of a changed cell, even after a long pause."""
+"""Changed cells are learnt for at most this time in one step, even if the last picture is a minute
+old. The change may have only just begun."""
 NOISE_FLOOR = 1.5
-"""Grey levels; the codec's quantisation changes a cell by this much."""
+"""The least noise of a cell in grey levels; the codec's quantisation changes it by this much."""
 SIGMAS = 4.0
 MIN_STEP = 6.0
 """Smallest change in grey levels, even if the sensor has no noise."""
@@ -35,8 +37,8 @@ MIN_CELLS = 5
 NEIGHBOURS = 3
 """A changed cell counts only with this many changed cells in its 3x3 block, itself included."""
 NEW_SCENE = 0.6
-"""If a larger share differs, the camera has turned or switched to infra-red. The background is then
-replaced."""
+"""If a larger share of the cells differs, the camera has turned or switched to infra-red. The
+background is then replaced."""
 _FIXED = np.float32(256)
 
 Grey = NDArray[np.uint8]
@@ -51,16 +53,16 @@ class RecentMotion(NamedTuple):
     restless: bytes = b""
     """For each cell, the share of the time in which it has moved, as a float of 16 bits."""
     grey: bytes = b""
-    """A picture of a moment ago; empty if the last one was like the background."""
+    """The cells of a picture of a moment ago; empty if the last picture matched the background."""
     grey_us: int = 0
     upset_us: int = 0
-    """Time of the last picture of which most differed from the background."""
+    """Time of the last picture in which most cells differed from the background."""
     detected_us: int = 0
     """Time of the last picture that the detector got."""
 
     @property
     def picture(self) -> Grey:
-        """The cells of `grey`."""
+        """`grey` as an array of `HEIGHT` x `WIDTH` cells."""
         return np.frombuffer(self.grey, np.uint8).reshape(HEIGHT, WIDTH)
 
 
@@ -72,7 +74,7 @@ class Background(NamedTuple):
     """Mean and noise of each cell as 8.8 fixed point: 2 x `HEIGHT` x `WIDTH` values of 16 bits."""
     recent: RecentMotion | None = None
     explained: Tolerance = NO_TOLERANCE
-    """How far leaves and water have differed from the background (`explained_motion.py`)."""
+    """For each cell, the difference that proved harmless, as of leaves (`explained_motion.py`)."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -163,7 +165,7 @@ def background_picture(background: Background) -> Grey:
 
 
 def as_floats(cells: bytes, grey: Grey) -> tuple[Cells, Cells, Cells]:
-    """The picture, and the mean and the noise of a background's `cells`, in grey levels."""
+    """Convert a picture and a background's cells to float arrays: picture, mean and noise."""
     now = grey.astype(np.float32)
     stored = np.frombuffer(cells, np.uint16).reshape(2, HEIGHT, WIDTH)
     mean, noise = stored.astype(np.float32) / _FIXED
@@ -190,7 +192,7 @@ def _new_background(grey: Grey, at_us: int) -> Background:
 
 
 def pack_cells(mean: Cells, noise: Cells) -> bytes:
-    """Pack mean and noise as `Background.cells`."""
+    """Encode the mean and noise of each cell as the bytes of `Background.cells`."""
     cells = np.stack((mean, np.maximum(noise, NOISE_FLOOR)))
     scaled: Cells = np.clip(cells * _FIXED + np.float32(0.5), 0, 65535)
     return scaled.astype(np.uint16).tobytes()
@@ -244,11 +246,11 @@ def _bounding_box(mask: Mask) -> Box:
 
 
 def cosine(one: Cells, other: Cells) -> float:
-    """Cosine similarity of two pictures; 0 if one of them is all zeros."""
+    """The cosine similarity of two pictures as vectors; 0 if one of them is all zeros."""
     size = float(np.sqrt(np.vdot(one, one) * np.vdot(other, other)))
     return float(np.vdot(one, other)) / size if size else 0.0
 
 
 def correlation(one: Cells, other: Cells) -> float:
-    """Pearson correlation of two pictures; 0 if one of them has a single grey level."""
+    """The Pearson correlation of the cells of two pictures; 0 if one of them is uniform."""
     return cosine(one - one.mean(), other - other.mean())

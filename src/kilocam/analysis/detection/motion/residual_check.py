@@ -1,10 +1,11 @@
 """Finds motion in the residual of one predicted frame, so that a key frame need not be decoded.
 
-A predicted frame holds what has changed since the frame before it. Decoded without that frame, it
-is flat grey with sharp marks where something moves. It has a tenth of a key frame's bytes, but does
-not show what stands still. So key frames are decoded all the same, at growing intervals while the
-scene stays as it is. The objects that they show also test the residual. In a dim or very noisy
-picture an object's marks are too like those of noise, and the residual is not used.
+A predicted frame holds what has changed since the frame before it. Decoded without that frame it
+gives the residual: flat grey, with sharp marks where something moves. It has a tenth of a key
+frame's bytes, but does not show what stands still. So key frames are still decoded, at growing
+intervals while the scene stays as it is. The objects found in them also test whether the residual
+can be trusted. In a dim or very noisy picture an object's marks look like noise, and the residual
+is not used.
 """
 
 from collections.abc import Callable
@@ -20,57 +21,67 @@ from kilocam.analysis.pictures import Picture
 from kilocam.media.codecs.video_decoder import shrink_plane
 
 MIN_PIXELS = 1280 * 720
-"""Smaller key frames cost hardly more than the check."""
+"""Cameras with smaller pictures use no residuals: their key frames cost hardly more."""
 MAX_KEY_FRAME_INTERVAL_US = 60_000_000
-MISS_DOUBT, MAX_DOUBT, DISTRUST = 2, 8, 3
-"""Each object that the residual does not show adds doubt, and each one that it shows takes 1 away.
-A single miss proves nothing: the object may have stood still."""
-MAX_WASTED, PAUSE_US = 4, 120_000_000
-"""A residual is wasted if it asks for a key frame that shows no change. It costs half as much, so
-residuals pause when so many more were wasted than have replaced one."""
+MISS_DOUBT = 2
+"""Doubt added for each object that the residual did not show. Each one that it shows subtracts
+1."""
+MAX_DOUBT = 8
+"""The highest doubt, so that a camera can earn trust again."""
+DISTRUST = 3
+"""From this doubt on, residuals are not used. It takes two misses: one object may have stood
+still."""
+MAX_WASTED = 4
+"""Residuals pause when this many more were wasted than have replaced a key frame. One is wasted if
+the key frame is decoded after it and shows no change. It costs half as much as a key frame."""
+PAUSE_US = 120_000_000
+"""How long residuals are not used after too many were wasted."""
 _GAIN = 8
-"""Strengths are in eighths of a grey level."""
+"""The strengths of marks are stored in eighths of a grey level."""
 _NOISE_RANK = WIDTH * HEIGHT * 3 // 4
 _NOISE_FACTOR, _MIN_STRENGTH, _MAX_LIMIT = 1.5, 14, 48
 _MIN_CONTRAST = 2 * _MIN_STRENGTH
-"""Standard deviation of the key frame's cells. A distant person's marks are about as strong."""
+"""Residuals are used only if the standard deviation of the key frame's cells is at least this. The
+marks of a distant person are about as strong as that contrast."""
 _CLUTTER_RANK, _CONTRAST_PER_CLUTTER = WIDTH * HEIGHT * 99 // 100, 3
 
 
 class Marks(NamedTuple):
-    """What one residual shows."""
+    """The traces of motion that one residual shows."""
 
     strengths: Grey
-    """For each cell of motion detection."""
+    """The strength of the marks in each cell of motion detection (`mark_strengths`)."""
     show_motion: bool
     are_clear: bool
-    """An object would stand out from the other marks."""
+    """The residual has so little noise that the marks of an object would stand out."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ResidualState:
-    """What the key frames of a camera have taught about its residuals."""
+    """What is known of one camera to decide whether a residual may replace a key frame."""
 
     key_frame_us: int
-    """Time of the last decoded key frame ..."""
+    """Time of the last decoded key frame."""
     changed_us: int
-    """... and of the last one with a change that no object explains, or of the first one."""
+    """Time of the last key frame with a change that no object explains, or else of the first
+    one."""
     contrast: float = 0.0
+    """Standard deviation of the cells of the last key frame."""
     pixel_count: int = 0
-    """Both of the last key frame."""
+    """Number of pixels of the last key frame."""
     doubt: int = 0
     wasted: int = 0
     wasted_us: int = 0
     """Time of the last wasted residual."""
     restless: Tolerance = NO_TOLERANCE
-    """The strength of marks that were no change, as of leaves."""
+    """For each cell, the strength of marks that proved harmless, such as those of leaves."""
 
     def find_marks(self, residual: NDArray[np.uint8]) -> Marks:
-        """What a residual shows."""
+        """Measure the marks of a residual, and judge whether they show motion."""
         return self.judge(mark_strengths(residual))
 
     def judge(self, strengths: Grey) -> Marks:
-        """Motion needs two neighbouring cells with marks that noise does not explain."""
+        """Judge marks: motion needs two neighbouring cells that noise does not explain."""
         ranks = [_NOISE_RANK, _CLUTTER_RANK]
         noise, clutter = np.partition(strengths, ranks, axis=None)[ranks].tolist()
         marked = strengths > min(_MAX_LIMIT, int(_NOISE_FACTOR * noise) + _MIN_STRENGTH)
@@ -80,7 +91,7 @@ class ResidualState:
 
 
 class ResidualCheck:
-    """The part of one analysis that concerns the residual.
+    """Decides for one window whether its residual replaces the key frame, and learns from it.
 
     Args:
         state: from the camera's last analysis; None if its pictures are small or not known.
@@ -134,7 +145,7 @@ class ResidualCheck:
         )
 
     def audit(self) -> None:
-        """A moving object has come into a quiet scene; record whether the residual shows it."""
+        """Adjust the doubt after an object came into a quiet scene: did the residual show it?"""
         if self.state is None or (marks := self._marks or self._find_marks(self.state)) is None:
             return
         doubt = self.state.doubt + (-1 if marks.show_motion else MISS_DOUBT)

@@ -112,7 +112,7 @@ class AudioService(EnrichmentService[AudioRequest]):
         self._queue = AudioQueue(self.options.queue, self.is_ready)
 
     @override
-    def looked(self, summary: AnalysisSummary) -> None:
+    def on_analysed(self, summary: AnalysisSummary) -> None:
         """Add or remove a camera, depending on whether the analysed window has audio."""
         key, now_us = summary.key, self.clock.monotonic_us()
         if not summary.has_audio:

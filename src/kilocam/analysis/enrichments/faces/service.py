@@ -114,7 +114,7 @@ class FaceService(EnrichmentService[FaceVote]):
         return True
 
     @override
-    def looked(self, summary: AnalysisSummary) -> None:
+    def on_analysed(self, summary: AnalysisSummary) -> None:
         if not self._has_model:
             self._unchecked.add(summary.key)
 
@@ -125,7 +125,7 @@ class FaceService(EnrichmentService[FaceVote]):
             self._add(window.key, each, others=people)
 
     @override
-    def make_up(self, stored: StoredAnalysis) -> Iterator[None]:
+    def catch_up(self, stored: StoredAnalysis) -> Iterator[None]:
         for each in stored.events:
             if self._add(stored.key, each.contribution):
                 yield

@@ -57,7 +57,7 @@ class OcrService(EnrichmentService[OcrRequest]):
         self.queues = (self._queue,)
 
     @override
-    def looked(self, summary: AnalysisSummary) -> None:
+    def on_analysed(self, summary: AnalysisSummary) -> None:
         if self.is_known_off(summary.key):
             self._queue.pause(summary.key, self.clock.monotonic_us())
         elif self._queue.add_summary(summary, self.clock.monotonic_us()):
@@ -68,7 +68,7 @@ class OcrService(EnrichmentService[OcrRequest]):
         self._queue.drop(partition)
 
     @override
-    def make_up(self, stored: StoredAnalysis) -> Iterator[None]:
+    def catch_up(self, stored: StoredAnalysis) -> Iterator[None]:
         return self._queue.add_stored(stored, self.clock.monotonic_us)
 
     @override

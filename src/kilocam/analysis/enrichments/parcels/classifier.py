@@ -3,7 +3,7 @@
 After a change of the texts, `python -m tools.class_vectors` writes their embeddings again.
 """
 
-from kilocam.analysis.enrichments.strong_look.crop_classifier import SCENERY, CropClassifier
+from kilocam.analysis.enrichments.second_detector.crop_classifier import SCENERY, CropClassifier
 from kilocam.analysis.errors import ModelError
 from kilocam.core.types.object_classes import PACKAGE
 from kilocam.events.kinds.analysis_results import EmbeddingOutcome

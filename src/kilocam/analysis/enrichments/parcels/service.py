@@ -103,7 +103,7 @@ class ParcelService(EnrichmentService[CameraWatch]):
         return frozenset(() if is_active and self._has_model and not self.problem else [PACKAGE])
 
     @override
-    def looked(self, summary: AnalysisSummary) -> None:
+    def on_analysed(self, summary: AnalysisSummary) -> None:
         key, areas = summary.key, self.areas_of(summary.key)
         if areas and not self._has_model:
             _model_failure(key).report(_NO_MODEL, valid_s=60)

@@ -53,7 +53,7 @@ class PlateService(EnrichmentService[Vehicle]):
             self.wake.set()
 
     @override
-    def make_up(self, stored: StoredAnalysis) -> Iterator[None]:
+    def catch_up(self, stored: StoredAnalysis) -> Iterator[None]:
         for each in stored.events:
             now_us = self.clock.monotonic_us()
             if not each.has_plate and self._queue.add(stored.key, [each.contribution], now_us):

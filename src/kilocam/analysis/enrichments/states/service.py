@@ -108,7 +108,7 @@ class StateService(EnrichmentService[_FollowedBox]):
         return key in self._cameras
 
     @override
-    def looked(self, summary: AnalysisSummary) -> None:
+    def on_analysed(self, summary: AnalysisSummary) -> None:
         key, at_us = summary.key, summary.window.start_us
         if not (boxes := self.boxes_of(key)) and key not in self._cameras:
             return

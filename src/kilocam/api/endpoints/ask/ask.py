@@ -388,7 +388,7 @@ def _known_language(code: str) -> str:
 
 
 def _step(step: Step) -> StepOut:
-    return StepOut(did=step.did, given=dict(step.given), came=step.came)
+    return StepOut(did=step.action, given=dict(step.arguments), came=step.result)
 
 
 def _out(given: AskIn, reply: Reply, steps: list[Step], zone: tzinfo) -> AskOut:

@@ -14,7 +14,7 @@ from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Mask, detect_motion
 from kilocam.analysis.detection.plugins import Detector
 from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion, find_unexplained_motion
-from kilocam.analysis.enrichments.strong_look.engine import StrongLookEngine
+from kilocam.analysis.enrichments.second_detector.engine import SecondDetectorEngine
 from kilocam.analysis.errors import ModelError
 from kilocam.analysis.models.manifest import STRONG_MODEL, is_installed
 from kilocam.analysis.pictures import Picture
@@ -50,7 +50,7 @@ def score_detection(pictures: PictureSet, models: Path) -> Figures:
     if not is_installed(STRONG_MODEL, models) or not any(motions):
         return {**first, "detector": reference}
     try:
-        engine = StrongLookEngine.load(models)
+        engine = SecondDetectorEngine.load(models)
     except ModelError as error:
         return {**first, "detector": reference, "problem": f"no strong look: {error}"}
     for each, objects, motion in zip(pictures.pictures, found, motions, strict=True):

@@ -7,17 +7,12 @@ from itertools import chain
 from kilocam.core import DAY_US, MINUTE_US, group_values, now_us
 from kilocam.core.cache import Cache
 from kilocam.core.database import Row, TenantDatabase, Transaction
-from kilocam.core.database.transaction import views_key
+from kilocam.core.database.table_views import views_key
 from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.events.columns import load_event_queries
 from kilocam.events.moves import move_at
 from kilocam.events.partitions import earliest_row_us
-from kilocam.events.reports.review.incident_scan import (
-    EarlierScan,
-    has_events,
-    load_parts,
-    scan_incidents,
-)
+from kilocam.events.reports.review.incident_scan import has_events, load_parts, scan_incidents
 from kilocam.events.reports.review.neighbours import join_neighbours
 from kilocam.events.reports.review.ranges import SQL, fetch_in_ranges
 from kilocam.events.reports.review.types import (
@@ -28,6 +23,7 @@ from kilocam.events.reports.review.types import (
     Position,
     Selection,
 )
+from kilocam.events.reports.review.unseen_regions import EarlierScan
 from kilocam.events.reports.story.facts import StoryFacts, load_paths
 from kilocam.events.reports.story.importance import add_paths, list_candidates, rank_subject
 from kilocam.events.search.incidents import CONTEXT_US, STEP_US

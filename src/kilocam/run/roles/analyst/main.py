@@ -38,7 +38,8 @@ from kilocam.analysis.analyst.detector_selection import DetectorSelection
 from kilocam.analysis.analyst.enrichment_switches import EnrichmentSwitches
 from kilocam.analysis.analyst.enrichments import STATES, EnrichmentParts, enrichment_runner
 from kilocam.analysis.analyst.imports import ImportAnalysis, ImportAnalysisPool
-from kilocam.analysis.analyst.live_results import LiveResultStorage, picture_health_service
+from kilocam.analysis.analyst.live_results import LiveResultStorage
+from kilocam.analysis.analyst.picture_health import picture_health_service
 from kilocam.analysis.analyst.skipped_windows import SkippedWindowAnalysis
 from kilocam.analysis.analyst.state_history import StateHistory
 from kilocam.analysis.analyst.stored_enrichments import StoredEnrichments
@@ -72,16 +73,13 @@ from kilocam.recording.log import Archive
 from kilocam.run.installation.archives import is_plain, open_archive, recorder_sockets
 from kilocam.run.installation.installation import Installation
 from kilocam.run.installation.message_schemas import create_bus
+from kilocam.run.roles.analyst.enrichment_metrics import show_enrichment_metrics
 from kilocam.run.roles.analyst.machine_share import (
     follow_shares,
     report_load,
     save_thresholds_regularly,
 )
-from kilocam.run.roles.analyst.metrics import (
-    show_analysis_metrics,
-    show_enrichment_metrics,
-    show_model_metrics,
-)
+from kilocam.run.roles.analyst.metrics import show_analysis_metrics, show_model_metrics
 from kilocam.run.roles.analyst.worker import analysis_worker_command, installation_worker_command
 from kilocam.run.supervisor.role_process import RoleProcess, freeze_garbage_collector
 
@@ -95,6 +93,8 @@ _DATABASE_LIMITS = PoolLimits(grow_after_s=0.5)
 """Many loops begin at the same moment, and each would open a connection."""
 _BACKFILL_POOL = PoolOptions(workers=1, idle_s=120.0, start_s=300.0, task_s=120.0)
 """Long timeouts, because the worker has the lowest priority."""
+_MODEL_RETRY_S = 15.0
+_REPORT_EVERY_S = 1.0
 
 
 async def main(child: RoleProcess) -> None:
@@ -134,7 +134,7 @@ class _AnalystProcess:
             self._bus,
             self._clock,
             self._model_file,
-            look_command=self._command,
+            detect_command=self._command,
         )
 
     async def run(self) -> None:
@@ -158,8 +158,7 @@ class _AnalystProcess:
             archive = open_archive(self._installation)
             await stack.enter_async_context(leases)
             storage, enrichments = await self._enrichments(stack, archive)
-            with suppress(OSError):
-                await asyncio.to_thread(lease_file.write_text, leases.name)
+            await asyncio.to_thread(_save_lease_holder, lease_file, leases.name)
             analyst = await self._live_analysis(leases, pool, archive, storage, enrichments)
             backfill = self._backfill(stack, analyst, enrichments)
             self._add_operations(stack, analyst, archive, backfill, enrichments)
@@ -268,7 +267,7 @@ class _AnalystProcess:
             ),
             clock=self._clock,
             learnt=await asyncio.to_thread(load_machine_thresholds, saved),
-            companions=[by_camera, health, enrichments, self._models],
+            observers=[by_camera, health, enrichments, self._models],
             states=self._states,
             decoders=self._models.decoders,
         )
@@ -379,6 +378,11 @@ def _worker_command(installation: Installation) -> Callable[..., tuple[str, ...]
     return partial(installation_worker_command, models, Path(f"/proc/{os.getpid()}/fd/{memory}"))
 
 
+def _save_lease_holder(file: Path, name: str) -> None:
+    with suppress(OSError):
+        file.write_text(name)
+
+
 async def _wait_for_database(child: RoleProcess, database: TenantDatabase) -> None:
     """Wait until the control process has created the tables and their partitions."""
     while True:
@@ -417,7 +421,7 @@ async def _start_pool(
         except ModelError, WorkerError:
             _log.warning("%s", models.start_error)
             child.report(models.start_error, ready=True)
-        await asyncio.sleep(15.0)
+        await asyncio.sleep(_MODEL_RETRY_S)
 
 
 async def _report(
@@ -443,4 +447,4 @@ async def _report(
             skipped=total["offered"] - total["looked"] - total["pending"],
             pending=total["pending"],
         )
-        await asyncio.sleep(align_pause(1.0))
+        await asyncio.sleep(align_pause(_REPORT_EVERY_S))

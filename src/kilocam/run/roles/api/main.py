@@ -25,7 +25,7 @@ from kilocam.core.database import PoolLimits, TenantDatabase
 from kilocam.core.languages import use_language
 from kilocam.core.tasks import Work, supervise, supervise_all
 from kilocam.core.types.camera_rules import Redactions
-from kilocam.events import warm_up_search
+from kilocam.events import ChangeNotifications, warm_up_search
 from kilocam.events.visibility.hidden_marks import HiddenEventMarker
 from kilocam.events.visibility.mask_access import IncompleteMasks
 from kilocam.fleet import Fleet
@@ -118,7 +118,7 @@ async def main(child: RoleProcess) -> None:
         stores = await open_stores(
             installation,
             database,
-            lambda tenant: bus.watch(f"insights.{tenant}.>"),
+            _change_notifications(bus),
             stack,
             child.name,
         )
@@ -241,6 +241,11 @@ async def _load_masks(fleet: Fleet) -> Mapping[CameraKey, Redactions]:
             found |= {CameraKey(tenant, camera): hidden for camera, hidden in masked.items()}
             unread.remove(tenant)
     return IncompleteMasks(found) if unread else found
+
+
+def _change_notifications(bus: Bus) -> ChangeNotifications:
+    """Messages about changed events of a tenant; there are none while the queue is down."""
+    return lambda tenant: bus.watch(f"insights.{tenant}.>")
 
 
 def _config(child: RoleProcess, installation: Installation, app: WebApp) -> uvicorn.Config:

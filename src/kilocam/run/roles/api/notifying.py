@@ -58,9 +58,9 @@ from kilocam.sites.regions.alerts.notification_feed import RegionFollower
 from kilocam.sites.regions.alerts.notified_events import RegionEvents
 from kilocam.sites.regions.alerts.rule_previews import RulePreviews
 from kilocam.sites.regions.alerts.sent_conditions import RegionConditions
+from kilocam.sites.regions.camera_abilities import AllAbilities, share_vision_check
 from kilocam.sites.regions.object_paths import PathLookup
 from kilocam.sites.regions.questions.digests import SharedDigests
-from kilocam.sites.regions.site_setups import AllAbilities, share_vision_check
 from kilocam.sites.regions.zones import AllZones
 
 

@@ -6,7 +6,7 @@ from contextlib import AsyncExitStack, asynccontextmanager
 
 from kilocam.alerts.check_queue import MAX_CHECK_S
 from kilocam.analysis import models_directory
-from kilocam.analysis.enrichments.strong_look.crop_classifier import CropClassifier
+from kilocam.analysis.enrichments.second_detector.crop_classifier import CropClassifier
 from kilocam.analysis.on_demand.embedding_workers import EmbeddingWorkers, embedding_workers
 from kilocam.analysis.on_demand.vision_worker import (
     LocalVisionModel,

@@ -47,6 +47,7 @@ from kilocam.fleet import CameraZone, FleetNotFound
 from kilocam.fleet.access import NO_CAMERA, Caller, Problem
 from kilocam.sites.calls.region_calls import CENTRAL, Regions
 from kilocam.sites.regions.camera_split import CameraSplit, refuse_if_silent
+from kilocam.sites.regions.questions.descriptions import RegionalDescriptions
 from kilocam.sites.regions.questions.inquiries import Inquiries, Inquiry, join_problems
 from kilocam.sites.regions.questions.queries import RegionalSearch
 from kilocam.sites.regions.questions.shared_reads import (
@@ -59,7 +60,7 @@ from kilocam.sites.regions.questions.shared_reads import (
     RuleInTime,
     SharedReads,
 )
-from kilocam.sites.regions.questions.similar_events import RegionalDescriptions, SimilarRequest
+from kilocam.sites.regions.questions.similar_events import SimilarRequest
 from kilocam.sites.regions.state_boxes import StateBoxLookup
 
 

@@ -30,12 +30,13 @@ from kilocam.events.visual_search.picture_checks.types import (
 from kilocam.fleet import FleetNotFound
 from kilocam.fleet.access import Caller
 from kilocam.sites.calls.region_calls import Regions
+from kilocam.sites.regions.camera_abilities import AllAbilities
 from kilocam.sites.regions.imported_times import ImportedTimes
 from kilocam.sites.regions.object_paths import PathLookup
+from kilocam.sites.regions.questions.descriptions import SharedDescriptions
 from kilocam.sites.regions.questions.digests import SharedDigests
 from kilocam.sites.regions.questions.queries import SharedQueries
-from kilocam.sites.regions.questions.similar_events import SharedDescriptions, SharedSimilarity
-from kilocam.sites.regions.site_setups import AllAbilities
+from kilocam.sites.regions.questions.similar_events import SharedSimilarity
 from kilocam.sites.regions.state_boxes import StateBoxLookup
 from kilocam.sites.regions.zones import AllZones
 

@@ -100,7 +100,7 @@ async def test_start_of_a_sign_is_found_in_unanalysed_footage(reader, street) ->
     service = OcrService(footage, SystemClock(), workers, storage)
     for at_us, changed in ((T0, None), (T0 + 8 * S, (0.3, 0.24, 0.28, 0.1))):
         window = replace(_task(camera).window, start_us=at_us, end_us=at_us + S)
-        service.looked(
+        service.on_analysed(
             AnalysisSummary(
                 key=camera.key,
                 window=window,

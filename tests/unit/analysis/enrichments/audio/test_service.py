@@ -165,9 +165,9 @@ class RunningService:
             FakeFootage(), SystemClock(), self.workers, self.storage, options
         )
 
-    def looked(self, codec: str = "pcmu", camera: str = "gate") -> None:
+    def on_analysed(self, codec: str = "pcmu", camera: str = "gate") -> None:
         key = CameraKey("default", camera)
-        self.service.looked(_summary(now_us() - S, _session(codec), key))
+        self.service.on_analysed(_summary(now_us() - S, _session(codec), key))
 
     async def until(self, condition: Callable[[], bool]) -> None:
         async with asyncio.timeout(5):
@@ -199,8 +199,8 @@ def test_supported_codecs_are_those_that_can_be_decoded(codec: str) -> None:
 @pytest.mark.asyncio
 async def test_transcripts_are_stored_once_and_in_order() -> None:
     async with _running() as scenario:
-        scenario.looked()
-        scenario.looked()
+        scenario.on_analysed()
+        scenario.on_analysed()
         await scenario.until(lambda: len(scenario.storage.saved) >= 5)
         times = [(each.boxes[0].at_us, each.boxes[1].at_us) for each in scenario.storage.saved]
         assert all(a[1] == b[0] for a, b in itertools.pairwise(times))
@@ -213,7 +213,7 @@ async def test_transcripts_are_stored_once_and_in_order() -> None:
 async def test_audio_before_the_first_analysed_window_is_included() -> None:
     async with _running() as scenario:
         first = now_us() - 30 * S
-        scenario.service.looked(replace(_summary(now_us() - S, _session()), since_us=first))
+        scenario.service.on_analysed(replace(_summary(now_us() - S, _session()), since_us=first))
         await scenario.until(lambda: bool(scenario.storage.saved))
         assert scenario.workers.tasks[0].from_us == first
 
@@ -222,8 +222,8 @@ async def test_audio_before_the_first_analysed_window_is_included() -> None:
 async def test_audio_that_starts_between_two_analysed_windows_is_included() -> None:
     async with _running() as scenario:
         first, silent, now = now_us() - 50 * S, now_us() - 9 * S, now_us() - S
-        scenario.service.looked(replace(_summary(silent, _session("g729")), since_us=first))
-        scenario.service.looked(replace(_summary(now, _session()), since_us=first))
+        scenario.service.on_analysed(replace(_summary(silent, _session("g729")), since_us=first))
+        scenario.service.on_analysed(replace(_summary(now, _session()), since_us=first))
         await scenario.until(lambda: bool(scenario.storage.saved))
         assert scenario.workers.tasks[0].from_us == silent
 
@@ -233,7 +233,9 @@ async def test_new_live_range_starts_after_stored_ranges() -> None:
     async with _running() as scenario:
         begun, ended = now_us() - 30 * S, now_us() - 20 * S
         scenario.storage.rows.append(SavedRange(begun, begun, ended))
-        scenario.service.looked(replace(_summary(now_us() - S, _session()), since_us=begun - S))
+        scenario.service.on_analysed(
+            replace(_summary(now_us() - S, _session()), since_us=begun - S)
+        )
         await scenario.until(lambda: scenario.storage.dropped > 0)
         heard = sorted((task.from_us, task.to_us) for task in scenario.workers.tasks)
         assert heard[0][0] == begun
@@ -244,7 +246,7 @@ async def test_new_live_range_starts_after_stored_ranges() -> None:
 async def test_continuing_sound_is_one_event_until_the_partition_moves() -> None:
     async with _running() as scenario:
         scenario.workers.mute, scenario.workers.sound = True, "siren"
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: len(scenario.storage.saved) >= 3)
         assert {(each.label, each.text) for each in scenario.storage.saved} == {("sound", "siren")}
         assert len({each.event_id for each in scenario.storage.saved}) == 1
@@ -252,7 +254,7 @@ async def test_continuing_sound_is_one_event_until_the_partition_moves() -> None
 
         scenario.service.dropped(GATE.partition)
         scenario.storage.saved.clear()
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: bool(scenario.storage.saved))
         assert scenario.storage.saved[0].opens
 
@@ -261,7 +263,7 @@ async def test_continuing_sound_is_one_event_until_the_partition_moves() -> None
 async def test_progress_over_silence_is_stored() -> None:
     async with _running() as scenario:
         scenario.workers.mute = True
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: bool(scenario.storage.rows))
         [row] = scenario.storage.rows
         await scenario.until(lambda: row.until_us > row.start_us + S)
@@ -271,12 +273,12 @@ async def test_progress_over_silence_is_stored() -> None:
 @pytest.mark.asyncio
 async def test_cameras_without_supported_audio_are_ignored() -> None:
     async with _running() as scenario:
-        scenario.looked("g729")
+        scenario.on_analysed("g729")
         await asyncio.sleep(0.02)
         assert scenario.workers.tasks == []
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: bool(scenario.workers.tasks))
-        scenario.looked("g729")
+        scenario.on_analysed("g729")
         await asyncio.sleep(0.02)
         heard = len(scenario.workers.tasks)
         await asyncio.sleep(0.05)
@@ -290,7 +292,7 @@ async def test_new_process_continues_and_catches_up_backlog() -> None:
         scenario.workers.mute = True
         long_ago = now_us() - 300 * S
         scenario.storage.rows.append(SavedRange(long_ago - 10 * S, long_ago, None))
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: scenario.storage.dropped > 0)
         [live] = scenario.storage.rows
         assert live.ends_us is None
@@ -305,13 +307,13 @@ async def test_new_process_continues_and_catches_up_backlog() -> None:
 @pytest.mark.asyncio
 async def test_nothing_is_stored_if_another_process_is_ahead() -> None:
     async with _running() as scenario:
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: bool(scenario.storage.saved))
         [row] = scenario.storage.rows
         row.until_us = now_us() + 5 * S  # another process is ahead
         await scenario.until(lambda: scenario.service.counts["overtaken"] == 1)
         kept = len(scenario.storage.saved)
-        scenario.looked()
+        scenario.on_analysed()
         await asyncio.sleep(0.05)
         assert len(scenario.storage.saved) == kept
 
@@ -320,7 +322,7 @@ async def test_nothing_is_stored_if_another_process_is_ahead() -> None:
 async def test_failed_request_is_counted_and_repeated() -> None:
     async with _running() as scenario:
         scenario.workers.errors.append(WorkerError("died"))
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: scenario.service.counts["failed"] == 1)
         await scenario.until(lambda: bool(scenario.storage.saved))
         assert scenario.workers.tasks[1].from_us == scenario.workers.tasks[0].from_us
@@ -331,7 +333,7 @@ async def test_no_audio_is_skipped_while_no_worker_starts(monkeypatch: pytest.Mo
     monkeypatch.setattr("kilocam.analysis.enrichments.enrichment_loop.RETRY_S", 0.01)
     async with _running() as scenario:
         scenario.workers.errors += [WorkerStartError("not ready in 60 s")] * 4
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: bool(scenario.storage.saved))
         assert scenario.storage.saved[0].boxes[0].at_us == scenario.workers.tasks[0].from_us
         assert scenario.service.skipped_s() == 0
@@ -340,7 +342,7 @@ async def test_no_audio_is_skipped_while_no_worker_starts(monkeypatch: pytest.Mo
 @pytest.mark.asyncio
 async def test_storing_waits_for_the_database() -> None:
     async with _running() as scenario:
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: bool(scenario.storage.saved))
         scenario.storage.errors.append(ConnectionRefusedError("away"))
         kept = len(scenario.storage.saved)
@@ -356,10 +358,10 @@ async def test_storing_waits_for_the_database() -> None:
 async def test_rejected_camera_does_not_block_others() -> None:
     async with _running() as scenario:
         scenario.storage.errors.append(ResultRejected("no such tenant"))
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: scenario.service.counts["refused"] == 1)
-        scenario.looked()  # the rejected camera pauses
-        scenario.looked(camera="yard")
+        scenario.on_analysed()  # the rejected camera pauses
+        scenario.on_analysed(camera="yard")
         await scenario.until(lambda: bool(scenario.storage.saved))
         assert scenario.service.counts["refused"] == 1
         assert {task.key.camera for task in scenario.workers.tasks} == {"yard"}
@@ -369,7 +371,7 @@ async def test_rejected_camera_does_not_block_others() -> None:
 async def test_missing_model_is_reported() -> None:
     async with _running() as scenario:
         scenario.workers.errors.append(ModelError("model ear: missing"))
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: scenario.service.problem == "model ear: missing")
 
 
@@ -378,9 +380,9 @@ async def test_partition_dropped_during_a_database_call_stays_dropped() -> None:
     async with _running() as scenario:
         scenario.storage.errors.append(ConnectionRefusedError("away"))
         scenario.storage.before_error = lambda: scenario.service.dropped(GATE.partition)
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: not scenario.storage.errors)
-        scenario.looked(camera="yard")
+        scenario.on_analysed(camera="yard")
         await scenario.until(lambda: len(scenario.workers.tasks) >= 5)
         assert {task.key.camera for task in scenario.workers.tasks} == {"yard"}
 
@@ -388,7 +390,7 @@ async def test_partition_dropped_during_a_database_call_stays_dropped() -> None:
 @pytest.mark.asyncio
 async def test_dropped_partition_is_not_analysed() -> None:
     async with _running() as scenario:
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: bool(scenario.storage.saved))
         scenario.service.dropped(GATE.partition)
         await asyncio.sleep(0.02)
@@ -405,6 +407,6 @@ async def test_speech_that_is_switched_off_is_not_transcribed() -> None:
 
     async with _running() as scenario:
         scenario.service.is_wanted = never
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: any(r.until_us > r.start_us for r in scenario.storage.rows))
         assert not scenario.workers.tasks

@@ -166,7 +166,7 @@ async def test_missed_event_is_made_up(face, stored):
     scene = Scene(0)
     scene.parts.load_face.return_value = face
     event = StoredEvent(window=window_at(0), looked_us=0, contribution=make_contribution(0, 0))
-    assert len(list(scene.service.make_up(StoredAnalysis(GATE, events=[event])))) == 1
+    assert len(list(scene.service.catch_up(StoredAnalysis(GATE, events=[event])))) == 1
     assert await scene.play(2, is_present=False) == stored
     assert not scene.service.queues[0]
 
@@ -194,7 +194,7 @@ async def test_missing_model_shows_in_health_before_anybody_passes():
         scene.service.switch = AsyncMock(return_value=is_on)
         scene.service.is_installed = lambda: has_model
         scene.service.is_available()
-        scene.service.looked(Mock(key=GATE))
+        scene.service.on_analysed(Mock(key=GATE))
         await scene.play(12, is_present=False)
         return [each.tenant for each in current_failures() if each.subject == "recognising faces"]
 

@@ -57,7 +57,7 @@ class QueueInSeconds:
         self.counts: Counter[str] = Counter()
         self.queue = OcrQueue(OPTIONS, self.counts)
 
-    def looked(self, second: float, key: CameraKey = GATE, **more: object) -> None:
+    def on_analysed(self, second: float, key: CameraKey = GATE, **more: object) -> None:
         self.queue.add_summary(_summary(second, key, **more), int(second * S) + 1000 * S)  # type: ignore[arg-type] # the test's own
 
     def read(self, second: float, *lines: TextLine) -> str:
@@ -73,7 +73,7 @@ class QueueInSeconds:
 
 def test_request_has_a_margin_around_the_change() -> None:
     timed = QueueInSeconds()
-    timed.looked(0)
+    timed.on_analysed(0)
     request = timed.queue.take(1000 * S)
     assert request is not None
     assert request.region == pytest.approx((0.26, 0.26, 0.28, 0.18))
@@ -81,7 +81,7 @@ def test_request_has_a_margin_around_the_change() -> None:
 
 def test_large_change_requests_the_whole_picture() -> None:
     timed = QueueInSeconds()
-    timed.looked(0, changed=(0.1, 0.0, 0.9, 0.9))
+    timed.on_analysed(0, changed=(0.1, 0.0, 0.9, 0.9))
     request = timed.queue.take(1000 * S)
     assert request is not None
     assert request.region == WHOLE_PICTURE
@@ -91,7 +91,7 @@ def test_picture_without_change_is_due_every_ten_minutes() -> None:
     timed = QueueInSeconds()
     reads = []
     for second in range(0, 1300, 2):
-        timed.looked(second, changed=None)
+        timed.on_analysed(second, changed=None)
         if timed.read(second):
             reads.append(second)
     assert reads == [0, 600, 1200]
@@ -102,7 +102,7 @@ def _seconds_read(timed: QueueInSeconds, greys: Mapping[int, Grey]) -> list[int]
     reads = []
     for second in range(0, 200, 2):
         grey = greys[max(each for each in greys if each <= second)]
-        timed.looked(second, grey=grey)
+        timed.on_analysed(second, grey=grey)
         if timed.read(second, EXIT):
             reads.append(second)
     return reads
@@ -179,8 +179,8 @@ def test_busy_camera_or_machine_does_not_search_for_a_start(reason) -> None:
 @pytest.mark.parametrize(("later_sign", "second"), [(40, 0), (90, 2)])
 def test_waiting_request_keeps_the_first_picture_of_a_sign(later_sign: int, second: int) -> None:
     timed = QueueInSeconds()
-    timed.looked(0, grey=_grey(100, sign=40))
-    timed.looked(2, grey=_grey(100, sign=later_sign))
+    timed.on_analysed(0, grey=_grey(100, sign=40))
+    timed.on_analysed(2, grey=_grey(100, sign=later_sign))
     assert timed.queue.take(1002 * S).summary.window.start_us == second * S
     assert timed.counts == {"wished": 2, "replaced": 1}
 
@@ -198,16 +198,16 @@ def test_constant_movement_is_due_every_interval() -> None:
 
 def test_change_without_a_moving_object_comes_first() -> None:
     timed = QueueInSeconds()
-    timed.looked(0, GATE, moving=True)
-    timed.looked(0, YARD)
+    timed.on_analysed(0, GATE, moving=True)
+    timed.on_analysed(0, YARD)
     assert [timed.read(1), timed.read(1), timed.read(1)] == ["yard", "gate", ""]
 
 
 def test_most_overdue_camera_comes_first() -> None:
     timed = QueueInSeconds()
     for second in range(0, 400, 40):
-        timed.looked(second, GATE)
-        timed.looked(second, YARD)
+        timed.on_analysed(second, GATE)
+        timed.on_analysed(second, YARD)
         assert timed.read(second) == ("gate", "yard")[second // 40 % 2]
 
 
@@ -215,8 +215,8 @@ def test_failing_camera_does_not_block_others() -> None:
     timed = QueueInSeconds()
     turns = {"gate": 0, "yard": 0}
     for second in range(0, 600, 4):
-        timed.looked(second, GATE)
-        timed.looked(second, YARD)
+        timed.on_analysed(second, GATE)
+        timed.on_analysed(second, YARD)
         now = second * S + 1000 * S
         if (request := timed.queue.take(now)) is None:
             continue
@@ -232,18 +232,18 @@ def test_failing_camera_does_not_block_others() -> None:
 
 def test_old_requests_expire() -> None:
     timed = QueueInSeconds()
-    timed.looked(0)
-    timed.looked(4)  # replaces the first
-    timed.looked(4, YARD)
+    timed.on_analysed(0)
+    timed.on_analysed(4)  # replaces the first
+    timed.on_analysed(4, YARD)
     assert timed.read(70) == ""  # both have expired
     assert timed.counts == {"wished": 3, "replaced": 1, "expired": 2}
 
 
 def test_requests_for_different_regions_coexist() -> None:
     timed = QueueInSeconds()
-    timed.looked(0)
-    timed.looked(2, changed=(0.8, 0.8, 0.1, 0.1))
-    timed.looked(4)
+    timed.on_analysed(0)
+    timed.on_analysed(2, changed=(0.8, 0.8, 0.1, 0.1))
+    timed.on_analysed(4)
     regions = []
     while (request := timed.queue.take(1005 * S)) is not None:
         regions.append((request.summary.window.start_us // S, round(request.region[0], 2)))
@@ -254,7 +254,7 @@ def test_requests_for_different_regions_coexist() -> None:
 def test_requests_per_camera_are_limited() -> None:
     timed = QueueInSeconds()
     for place in range(8):
-        timed.looked(place, changed=(place / 10, 0.1, 0.02, 0.02))
+        timed.on_analysed(place, changed=(place / 10, 0.1, 0.02, 0.02))
     taken = 0
     while timed.queue.take(1010 * S) is not None:
         taken += 1
@@ -264,13 +264,13 @@ def test_requests_per_camera_are_limited() -> None:
 
 def test_drop_removes_the_cameras_of_a_partition() -> None:
     timed = QueueInSeconds()
-    timed.looked(0)
+    timed.on_analysed(0)
     request = timed.queue.take(1000 * S)
     assert request is not None
     timed.queue.drop(GATE.partition)
     outcome = OcrOutcome(at_us=0, lines=(EXIT,), cost_us=1)
     assert timed.queue.complete(request, outcome, 1001 * S) == ()
-    timed.looked(1)
+    timed.on_analysed(1)
     timed.queue.drop(GATE.partition)
     assert timed.read(1) == ""
 
@@ -315,8 +315,8 @@ class RunningService:
         self.footage, self.workers, self.storage = FakeFootage(), FakeWorkers(), MemoryStorage()
         self.service = OcrService(self.footage, SystemClock(), self.workers, self.storage)
 
-    def looked(self, key: CameraKey = GATE) -> None:
-        self.service.looked(_summary(now_us() / S, key))
+    def on_analysed(self, key: CameraKey = GATE) -> None:
+        self.service.on_analysed(_summary(now_us() / S, key))
 
     async def until(self, condition: Callable[[], bool]) -> None:
         async with asyncio.timeout(5):
@@ -338,7 +338,7 @@ async def _running(**declared: object) -> AsyncIterator[RunningService]:
 @pytest.mark.asyncio
 async def test_text_is_stored_with_its_window() -> None:
     async with _running() as scenario:
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: bool(scenario.storage.saved))
         [(window, (seen,))] = scenario.storage.saved
         [task] = scenario.workers.tasks
@@ -350,14 +350,14 @@ async def test_text_is_stored_with_its_window() -> None:
 @pytest.mark.asyncio
 async def test_stored_event_is_continued_once_the_database_answers() -> None:
     async with _running() as first:
-        first.looked()
+        first.on_analysed()
         await first.until(lambda: bool(first.storage.saved))
     [(_, stored)] = first.storage.saved
     async with _running() as second:
         second.service.stored_texts = AsyncMock(side_effect=[ConnectionRefusedError(), stored])
-        second.looked()
+        second.on_analysed()
         await second.until(lambda: second.service.counts["failed"] == 1)
-        second.service.looked(_summary(now_us() / S + 40))
+        second.service.on_analysed(_summary(now_us() / S + 40))
         await second.until(lambda: bool(second.storage.saved))
     [(_, (continued,))] = second.storage.saved
     assert (continued.event_id, continued.opens) == (stored[0].event_id, False)
@@ -366,8 +366,8 @@ async def test_stored_event_is_continued_once_the_database_answers() -> None:
 @pytest.mark.asyncio
 async def test_earlier_start_is_stored_with_all_texts_of_the_window() -> None:
     async with _running() as scenario:
-        scenario.service.looked(_summary(94, changed=None, grey=_grey(100)))
-        scenario.service.looked(_summary(100))
+        scenario.service.on_analysed(_summary(94, changed=None, grey=_grey(100)))
+        scenario.service.on_analysed(_summary(100))
         stop = TextLine(text="STOP", score=0.9, box=(0.3, 0.41, 0.2, 0.03))
         lines = {94: (), 96: (), 98: (EXIT,), 100: (EXIT, stop)}
 
@@ -391,10 +391,10 @@ async def test_camera_that_is_switched_off_is_not_read() -> None:
         return key == other
 
     async with _running(switch=is_on) as scenario:
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: scenario.service.counts["off"] == 1)
-        scenario.looked()
-        scenario.looked(other)
+        scenario.on_analysed()
+        scenario.on_analysed(other)
         await scenario.until(lambda: bool(scenario.storage.saved))
         assert [task.key for task in scenario.workers.tasks] == [other]
         assert scenario.service.counts["wished"] == 2
@@ -403,9 +403,9 @@ async def test_camera_that_is_switched_off_is_not_read() -> None:
 @pytest.mark.asyncio
 async def test_camera_that_is_known_to_be_off_makes_no_request() -> None:
     scenario = RunningService()
-    scenario.looked()
+    scenario.on_analysed()
     scenario.service.is_known_off = lambda _: True
-    scenario.looked()
+    scenario.on_analysed()
     assert await scenario.service.take() is None
     assert scenario.service.counts == {"wished": 1, "off": 1}
 
@@ -414,7 +414,7 @@ async def test_camera_that_is_known_to_be_off_makes_no_request() -> None:
 async def test_picture_without_text_stores_nothing() -> None:
     async with _running() as scenario:
         scenario.workers.lines = ()
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: scenario.service.counts["read"] == 1)
         assert scenario.storage.saved == []
 
@@ -429,9 +429,9 @@ async def test_failures_are_counted_and_do_not_stop_the_service(
 ) -> None:
     async with _running() as scenario:
         scenario.workers.errors.append(error)
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: scenario.service.counts[count] == 1)
-        scenario.looked(YARD)
+        scenario.on_analysed(YARD)
         await scenario.until(lambda: bool(scenario.storage.saved))
 
 
@@ -439,7 +439,7 @@ async def test_failures_are_counted_and_do_not_stop_the_service(
 async def test_unreadable_footage_is_counted() -> None:
     async with _running() as scenario:
         scenario.footage.failures = 1
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: scenario.service.counts["unreadable"] == 1)
 
 
@@ -447,7 +447,7 @@ async def test_unreadable_footage_is_counted() -> None:
 async def test_storing_is_retried_after_a_database_error() -> None:
     async with _running() as scenario:
         scenario.storage.errors.append(ConnectionRefusedError("the database is away"))
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: bool(scenario.storage.saved))
 
 
@@ -455,7 +455,7 @@ async def test_storing_is_retried_after_a_database_error() -> None:
 async def test_rejected_result_is_counted() -> None:
     async with _running() as scenario:
         scenario.storage.errors.append(ResultRejected("no such tenant"))
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: scenario.service.counts["refused"] == 1)
 
 
@@ -463,5 +463,5 @@ async def test_rejected_result_is_counted() -> None:
 async def test_missing_model_is_reported() -> None:
     async with _running() as scenario:
         scenario.workers.errors.append(ModelError("model eye: missing"))
-        scenario.looked()
+        scenario.on_analysed()
         await scenario.until(lambda: scenario.service.problem == "model eye: missing")

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from kilocam.analysis.detection.detector import THRESHOLD
 from kilocam.analysis.detection.tiling import is_same_object
 from kilocam.analysis.detection.tracking.object_tracker import Tracker
-from kilocam.analysis.enrichments.strong_look.neighbours import events_beside
+from kilocam.analysis.enrichments.second_detector.neighbours import events_beside
 from kilocam.analysis.pictures import TOLERANCE_US
 from kilocam.core import Detection, Window
 from kilocam.core.types.geometry import intersection

@@ -4,8 +4,8 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
-from kilocam.analysis.enrichments.strong_look.camera_queue import MAX_WAIT_US
-from kilocam.analysis.enrichments.strong_look.class_votes import ClassVotes
+from kilocam.analysis.enrichments.second_detector.camera_queue import MAX_WAIT_US
+from kilocam.analysis.enrichments.second_detector.class_votes import ClassVotes
 from kilocam.analysis.enrichments.work_queue import WorkQueue
 from kilocam.core import CameraKey, Window
 from kilocam.core.types.object_classes import UNKNOWN

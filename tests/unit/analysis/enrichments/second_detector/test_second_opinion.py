@@ -14,12 +14,12 @@ from kilocam.analysis.detection.corrections import CameraCorrections
 from kilocam.analysis.detection.motion.motion_detection import cells_under
 from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.detection.unexplained_motion import find_unexplained_motion
-from kilocam.analysis.enrichments.strong_look.class_votes import ClassVotes
-from kilocam.analysis.enrichments.strong_look.crop_classifier import CLASS_TEXTS, CropClassifier
-from kilocam.analysis.enrichments.strong_look.engine import StrongLookOutcome
-from kilocam.analysis.enrichments.strong_look.missed_objects import is_confirmed, track_missed
-from kilocam.analysis.enrichments.strong_look.service import StrongLookService
-from kilocam.analysis.enrichments.strong_look.unknown_queue import PAUSES_US, UnknownQueue
+from kilocam.analysis.enrichments.second_detector.class_votes import ClassVotes
+from kilocam.analysis.enrichments.second_detector.crop_classifier import CLASS_TEXTS, CropClassifier
+from kilocam.analysis.enrichments.second_detector.engine import SecondDetectorOutcome
+from kilocam.analysis.enrichments.second_detector.missed_objects import is_confirmed, track_missed
+from kilocam.analysis.enrichments.second_detector.service import SecondDetectorService
+from kilocam.analysis.enrichments.second_detector.unknown_queue import PAUSES_US, UnknownQueue
 from kilocam.analysis.types import event_id
 from kilocam.core import CameraKey, Detection, SystemClock, Window
 from kilocam.core.types.object_classes import UNKNOWN
@@ -71,9 +71,9 @@ class Parts:
     async def read(self, *_: object) -> tuple[()]:
         return ()
 
-    async def do(self, _: object) -> StrongLookOutcome:
+    async def do(self, _: object) -> SecondDetectorOutcome:
         self.look_count += 1
-        return StrongLookOutcome(found=self.found, aspect=16 / 9, cost_us=self.cost_us)
+        return SecondDetectorOutcome(found=self.found, aspect=16 / 9, cost_us=self.cost_us)
 
     async def add_objects(self, window: Window, objects: Sequence[Contribution]) -> None:
         self.stored += [(window, each) for each in objects]
@@ -87,8 +87,8 @@ async def until(condition: Callable[[], object]) -> None:
 @asynccontextmanager
 async def running(
     parts: Parts, embedder: Embedder | None, *, has_detector: bool = True, **more: object
-) -> AsyncIterator[StrongLookService]:
-    service = StrongLookService(
+) -> AsyncIterator[SecondDetectorService]:
+    service = SecondDetectorService(
         footage=parts,
         workers=parts,
         sink=parts,
@@ -127,7 +127,7 @@ def summary(*objects: Contribution, has_motion: bool = False) -> AnalysisSummary
 async def test_each_unknown_event_of_a_window_gets_its_class(text: str, label: str) -> None:
     parts, events = Parts(), (event(0), event(1, UNKNOWN, RIGHT))
     async with running(parts, Embedder(text)) as service:
-        service.looked(summary(*events))
+        service.on_analysed(summary(*events))
         await until(lambda: service.counts["named"] == 2)
     assert [(e.event_id, e.label, e.opens) for _, e in parts.stored] == [
         (each.event_id, label, False) for each in events
@@ -141,7 +141,7 @@ async def test_each_unknown_event_of_a_window_gets_its_class(text: str, label: s
 async def test_the_detector_alone_names_an_animal_by_two_pictures(embedder: Embedder) -> None:
     parts = Parts([detection("cow", 0.85)])
     async with running(parts, embedder) as service:
-        service.looked(summary(event(0, UNKNOWN, LEFT, 10, 10.1, 10.5, 11.5)))
+        service.on_analysed(summary(event(0, UNKNOWN, LEFT, 10, 10.1, 10.5, 11.5)))
         await until(lambda: parts.stored)
     assert (parts.stored[0][1].label, parts.look_count) == ("animal", 2)
 
@@ -160,7 +160,7 @@ async def test_strong_detector_opens_no_event_below_the_least_size() -> None:
     large = (0.6, 0.2, 0.2, 0.5)
     parts = Parts([detection("person", 0.95), detection("person", 0.95, large)])
     async with running(parts, None, corrections=want_large) as service:
-        service.looked(summary(has_motion=True))
+        service.on_analysed(summary(has_motion=True))
         await until(lambda: parts.stored)
     assert [each.best.box for _, each in parts.stored] == [large]
 
@@ -182,7 +182,7 @@ async def test_a_thing_stays_unknown(text: str, known: list, options: dict) -> N
     parts = Parts()
     async with running(parts, Embedder(text), has_detector=False, **options) as service:
         service.states.add_objects(KEY, known)
-        service.looked(summary(event(0, UNKNOWN, LEFT, 10, 11, 12)))
+        service.on_analysed(summary(event(0, UNKNOWN, LEFT, 10, 11, 12)))
         await until(lambda: service.counts["examined"] == 3)
     assert not parts.stored
 
@@ -191,8 +191,8 @@ async def test_a_thing_stays_unknown(text: str, known: list, options: dict) -> N
 async def test_overload_gets_no_opinions() -> None:
     parts = Parts()
     async with running(parts, Embedder("a deer")) as service:
-        service.looked(replace(summary(event(0)), key_frames_only=True))
-        service.looked(summary(later := event(1, UNKNOWN, RIGHT)))
+        service.on_analysed(replace(summary(event(0)), key_frames_only=True))
+        service.on_analysed(summary(later := event(1, UNKNOWN, RIGHT)))
         await until(lambda: parts.stored)
     assert [each.event_id for _, each in parts.stored] == [later.event_id]
 
@@ -201,9 +201,9 @@ async def test_overload_gets_no_opinions() -> None:
 async def test_an_opinion_does_not_wait_for_the_pause_after_a_look() -> None:
     parts = Parts(cost_us=6 * S)
     async with running(parts, Embedder("a deer")) as service:
-        service.looked(summary(has_motion=True))
+        service.on_analysed(summary(has_motion=True))
         await until(lambda: service.counts["looked"])
-        service.looked(summary(event(0), has_motion=True))
+        service.on_analysed(summary(event(0), has_motion=True))
         await until(lambda: parts.stored)
     assert parts.look_count == 1
 
@@ -213,9 +213,9 @@ async def test_an_opinion_does_not_wait_for_the_pause_after_a_look() -> None:
 async def test_a_clear_crop_can_refute_the_strong_detector(text: str, labels: list) -> None:
     parts, embedder = Parts([detection("person", 0.95)]), Embedder(text)
     async with running(parts, embedder) as service:
-        service.looked(summary(has_motion=True))
+        service.on_analysed(summary(has_motion=True))
         await until(lambda: service.counts["cost_us"] == 2)
-        service.looked(summary(event(0, UNKNOWN, RIGHT)))
+        service.on_analysed(summary(event(0, UNKNOWN, RIGHT)))
         await until(lambda: service.counts["examined"])
     assert [each.label for _, each in parts.stored if each.opens] == labels
 

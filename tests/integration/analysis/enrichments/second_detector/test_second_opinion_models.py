@@ -12,9 +12,9 @@ from tools.class_vectors import class_vector
 
 from kilocam.analysis.enrichments.embeddings.text_model import TextEmbedder
 from kilocam.analysis.enrichments.embeddings.types import TextEmbeddingTask
-from kilocam.analysis.enrichments.strong_look.class_votes import ClassVotes, detector_opinion
-from kilocam.analysis.enrichments.strong_look.crop_classifier import CLASS_TEXTS, CropClassifier
-from kilocam.analysis.enrichments.strong_look.engine import StrongLookEngine
+from kilocam.analysis.enrichments.second_detector.class_votes import ClassVotes, detector_opinion
+from kilocam.analysis.enrichments.second_detector.crop_classifier import CLASS_TEXTS, CropClassifier
+from kilocam.analysis.enrichments.second_detector.engine import SecondDetectorEngine
 from kilocam.analysis.model_catalogue.trial import known_picture
 from kilocam.analysis.models.manifest import STRONG_MODEL, load_model
 from kilocam.analysis.picture_reader import StoredPicture
@@ -99,7 +99,7 @@ def test_the_vectors_of_the_package_are_those_of_the_texts() -> None:
 
 @pytest.mark.needs(STRONG_MODEL)
 def test_detr_names_what_fills_a_box_and_not_its_neighbour() -> None:
-    engine = StrongLookEngine.load(large_models_directory())
+    engine = SecondDetectorEngine.load(large_models_directory())
     image = Image.new("RGB", (WIDTH, HEIGHT), "#a0a0a0")
     image.paste(Image.fromarray(known_picture(120, 120)), (400, 200))
     man = (400 / WIDTH, 214 / HEIGHT, 77 / WIDTH, 105 / HEIGHT)

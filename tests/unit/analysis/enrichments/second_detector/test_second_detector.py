@@ -1,4 +1,4 @@
-"""Which pictures get the strong look, and the events that it makes."""
+"""Which pictures the second detector gets, and the events that it makes."""
 
 import asyncio
 from collections import Counter
@@ -12,13 +12,16 @@ from tests.fakes.enrichments import runner_of
 from kilocam.analysis import AnalysisSummary, ModelError
 from kilocam.analysis.detection.motion.motion_detection import cells_under
 from kilocam.analysis.detection.state_store import DetectionStateStore
-from kilocam.analysis.detection.unexplained_motion import (
-    UnexplainedMotion,
-    find_unexplained_motion,
+from kilocam.analysis.detection.unexplained_motion import UnexplainedMotion, find_unexplained_motion
+from kilocam.analysis.enrichments.second_detector.camera_queue import (
+    SecondDetectorQueue,
+    SecondDetectorRequest,
 )
-from kilocam.analysis.enrichments.strong_look.camera_queue import StrongLookQueue, StrongLookRequest
-from kilocam.analysis.enrichments.strong_look.engine import StrongLookOutcome, StrongLookTask
-from kilocam.analysis.enrichments.strong_look.service import StrongLookService
+from kilocam.analysis.enrichments.second_detector.engine import (
+    SecondDetectorOutcome,
+    SecondDetectorTask,
+)
+from kilocam.analysis.enrichments.second_detector.service import SecondDetectorService
 from kilocam.core import Detection, SystemClock, Window
 from kilocam.events.kinds.analysis_results import Contribution
 
@@ -45,13 +48,13 @@ def test_partly_explained_motion_counts_at_night_only() -> None:
 
 def test_night_comes_first_and_old_requests_expire() -> None:
     counts = Counter[str]()
-    queue = StrongLookQueue(counts)
+    queue = SecondDetectorQueue(counts)
     for camera, motion in (
         ("day", _motion(DAY)),
         ("part", _motion(NIGHT, LEFT)),
         ("dark", _motion(NIGHT)),
     ):
-        queue.add(StrongLookRequest(window=_window(camera), motion=motion, requested_us=0))
+        queue.add(SecondDetectorRequest(window=_window(camera), motion=motion, requested_us=0))
     assert [queue.take(S).window.camera for _ in range(2)] == ["dark", "part"]
     assert queue.take(60 * S) is None
     assert counts["expired"] == 1
@@ -67,7 +70,7 @@ class Parts:
     async def read(self, *_: object) -> tuple[()]:
         return ()
 
-    async def do(self, task: StrongLookTask) -> StrongLookOutcome:
+    async def do(self, task: SecondDetectorTask) -> SecondDetectorOutcome:
         if self.error:
             raise self.error
         at_us, look = task.motion.at_us, bytes([20] * 18)
@@ -76,7 +79,7 @@ class Parts:
             Detection(label="person", score=0.95, box=box, at_us=at_us, appearance=look),
             Detection(label="dog", score=0.9, box=RIGHT, at_us=at_us),
         ]
-        return StrongLookOutcome(found=found, aspect=16 / 9, cost_us=1)
+        return SecondDetectorOutcome(found=found, aspect=16 / 9, cost_us=1)
 
     async def add_objects(self, _: Window, objects: Sequence[Contribution]) -> None:
         self.stored.put_nowait(objects)
@@ -85,7 +88,7 @@ class Parts:
 @pytest.mark.asyncio
 async def test_looks_at_one_walk_make_one_event_of_an_enabled_class() -> None:
     parts, states = Parts(), DetectionStateStore()
-    service = StrongLookService(
+    service = SecondDetectorService(
         footage=parts,
         workers=parts,
         sink=parts,
@@ -97,7 +100,7 @@ async def test_looks_at_one_walk_make_one_event_of_an_enabled_class() -> None:
 
     def offer(at: int) -> None:
         window = _window("gate", at)
-        service.looked(
+        service.on_analysed(
             AnalysisSummary(
                 key=window.key,
                 window=window,

@@ -16,18 +16,24 @@ from kilocam.analysis.detection.state_store import DetectionStateStore
 from kilocam.analysis.detection.tracking.tracked_object import REJOIN_US
 from kilocam.analysis.enrichments.declaration import DatabaseAway, EnrichmentService, PastWindows
 from kilocam.analysis.enrichments.embeddings.types import ObjectEmbeddingTask
-from kilocam.analysis.enrichments.strong_look.camera_queue import StrongLookQueue, StrongLookRequest
-from kilocam.analysis.enrichments.strong_look.class_votes import (
+from kilocam.analysis.enrichments.second_detector.camera_queue import (
+    SecondDetectorQueue,
+    SecondDetectorRequest,
+)
+from kilocam.analysis.enrichments.second_detector.class_votes import (
     Opinion,
     contradicts,
     detector_opinion,
     is_undecided,
 )
-from kilocam.analysis.enrichments.strong_look.crop_classifier import CropClassifier
-from kilocam.analysis.enrichments.strong_look.engine import StrongLookOutcome, StrongLookTask
-from kilocam.analysis.enrichments.strong_look.missed_objects import is_confirmed, track_missed
-from kilocam.analysis.enrichments.strong_look.neighbours import events_beside
-from kilocam.analysis.enrichments.strong_look.unknown_queue import OpinionRequest, UnknownQueue
+from kilocam.analysis.enrichments.second_detector.crop_classifier import CropClassifier
+from kilocam.analysis.enrichments.second_detector.engine import (
+    SecondDetectorOutcome,
+    SecondDetectorTask,
+)
+from kilocam.analysis.enrichments.second_detector.missed_objects import is_confirmed, track_missed
+from kilocam.analysis.enrichments.second_detector.neighbours import events_beside
+from kilocam.analysis.enrichments.second_detector.unknown_queue import OpinionRequest, UnknownQueue
 from kilocam.analysis.errors import ModelError, WorkerError
 from kilocam.analysis.interfaces import AnalysisSummary, TaskWorkers
 from kilocam.analysis.models.manifest import STRONG_MODEL
@@ -66,7 +72,7 @@ async def _no_corrections(_key: CameraKey) -> CameraCorrections:
 
 
 @dataclass(eq=False, kw_only=True)
-class StrongLookService(EnrichmentService[StrongLookRequest | OpinionRequest]):
+class SecondDetectorService(EnrichmentService[SecondDetectorRequest | OpinionRequest]):
     """Opinions on unknown things are urgent, because a visit is soon over.
 
     Requests for motion (`wished`) end as `replaced`, `expired`, `unreadable`, `failed` or `looked`.
@@ -74,7 +80,7 @@ class StrongLookService(EnrichmentService[StrongLookRequest | OpinionRequest]):
     `examined`, `unreadable` or `failed`, and their events `named`.
     """
 
-    workers: TaskWorkers[StrongLookTask | ObjectEmbeddingTask, StrongLookOutcome]
+    workers: TaskWorkers[SecondDetectorTask | ObjectEmbeddingTask, SecondDetectorOutcome]
     sink: ObjectStorage
     states: DetectionStateStore
     """That of live analysis."""
@@ -89,7 +95,7 @@ class StrongLookService(EnrichmentService[StrongLookRequest | OpinionRequest]):
     corrections: Callable[[CameraKey], Awaitable[CameraCorrections]] = _no_corrections
 
     def __post_init__(self) -> None:
-        self._queue, self._unknown = StrongLookQueue(self.counts), UnknownQueue()
+        self._queue, self._unknown = SecondDetectorQueue(self.counts), UnknownQueue()
         self.queues = self._queue, self._unknown
         self._has_detector = False
         self._embedder: TaskWorkers[ObjectEmbeddingTask, EmbeddingOutcome] | None = None
@@ -103,14 +109,16 @@ class StrongLookService(EnrichmentService[StrongLookRequest | OpinionRequest]):
         return self._has_detector or self._embedder is not None
 
     @override
-    def looked(self, summary: AnalysisSummary) -> None:
+    def on_analysed(self, summary: AnalysisSummary) -> None:
         if summary.key_frames_only:
             return
         now_us = self.clock.monotonic_us()
         if self._unknown.add(summary.window, summary.objects, now_us):
             self.wake.set()
         if self._has_detector and (motion := summary.unexplained) is not None:
-            request = StrongLookRequest(window=summary.window, motion=motion, requested_us=now_us)
+            request = SecondDetectorRequest(
+                window=summary.window, motion=motion, requested_us=now_us
+            )
             self._queue.add(request)
             self.wake.set()
 
@@ -120,7 +128,7 @@ class StrongLookService(EnrichmentService[StrongLookRequest | OpinionRequest]):
         self._unknown.drop(partition)
 
     @override
-    def make_up(self, stored: StoredAnalysis) -> Iterator[None]:
+    def catch_up(self, stored: StoredAnalysis) -> Iterator[None]:
         objects = [each.contribution for each in stored.events]
         for each in () if stored.is_backfill else stored.events:
             if self._unknown.add(
@@ -147,23 +155,23 @@ class StrongLookService(EnrichmentService[StrongLookRequest | OpinionRequest]):
         return self._unknown.take(self.clock.monotonic_us())
 
     @override
-    async def take(self) -> StrongLookRequest | None:
+    async def take(self) -> SecondDetectorRequest | None:
         return self._queue.take(self.clock.monotonic_us()) if self._has_detector else None
 
     @override
-    async def run(self, request: StrongLookRequest | OpinionRequest) -> None:
+    async def run(self, request: SecondDetectorRequest | OpinionRequest) -> None:
         if isinstance(request, OpinionRequest):
             await self._name_unknown(request)
         else:
             await self._search_motion(request)
 
-    async def _search_motion(self, request: StrongLookRequest) -> None:
+    async def _search_motion(self, request: SecondDetectorRequest) -> None:
         window, key, at_us = request.window, request.window.key, request.motion.at_us
         footage = await self.read_picture(key, at_us)
         corrections = await self.load("loading corrections", self.corrections(key))
         outcome = await self.compute(
             self.workers,
-            StrongLookTask(
+            SecondDetectorTask(
                 key=key, motion=request.motion, footage=footage, corrections=corrections
             ),
         )

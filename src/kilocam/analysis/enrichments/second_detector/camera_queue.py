@@ -1,4 +1,4 @@
-"""Decides which camera gets the next strong look. Pure: callers pass the time in."""
+"""Decides which camera the second detector examines next; callers pass the time in."""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -22,7 +22,7 @@ MAX_MISSES = 9
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class StrongLookRequest:
+class SecondDetectorRequest:
     """The newest key frame of a camera with unexplained motion."""
 
     window: Window
@@ -43,19 +43,19 @@ class _Camera:
     doubtful: Sequence[Contribution] = ()
 
 
-class StrongLookQueue(WorkQueue[StrongLookRequest]):
+class SecondDetectorQueue(WorkQueue[SecondDetectorRequest]):
     """One request for each camera; `counts` gets `wished`, `replaced` and `expired`."""
 
     def __init__(self, counts: Counter[str]) -> None:
         super().__init__(counts, lambda _: None)
         self._states: dict[CameraKey, _Camera] = {}
 
-    def add(self, request: StrongLookRequest) -> None:
+    def add(self, request: SecondDetectorRequest) -> None:
         """Add a request; it replaces the earlier one of its camera."""
         self.put(request, request.requested_us)
         self._states.setdefault(request.key, _Camera(request.requested_us - MAX_CREDIT_US))
 
-    def take(self, now_us: int) -> StrongLookRequest | None:
+    def take(self, now_us: int) -> SecondDetectorRequest | None:
         """Remove and return the request that deserves a look most."""
         self.remove_where(lambda each: now_us - each.requested_us > MAX_WAIT_US, "expired")
         request = max(self.ready(), key=lambda each: self._priority(each, now_us), default=None)
@@ -86,7 +86,7 @@ class StrongLookQueue(WorkQueue[StrongLookRequest]):
         super().drop(partition, outcome)
         self._states = {k: each for k, each in self._states.items() if not k.is_in(partition)}
 
-    def _priority(self, request: StrongLookRequest, now_us: int) -> float:
+    def _priority(self, request: SecondDetectorRequest, now_us: int) -> float:
         camera, motion = self._states[request.key], request.motion
         waited_us = now_us - camera.looked_us
         weight = (NIGHT_WEIGHT if motion.is_night else 1) * (

@@ -34,7 +34,7 @@ MIN_CROP_OVERLAP = 0.4
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class StrongLookTask:
+class SecondDetectorTask:
     """A picture with motion that shows no object."""
 
     key: CameraKey
@@ -49,7 +49,7 @@ class StrongLookTask:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class StrongLookOutcome:
+class SecondDetectorOutcome:
     """The objects that the first detector missed or that fill a box, best first; the CPU time."""
 
     found: Sequence[Detection]
@@ -57,7 +57,7 @@ class StrongLookOutcome:
     cost_us: int
 
 
-class StrongLookEngine:
+class SecondDetectorEngine:
     """The strong detector; not thread-safe."""
 
     def __init__(self, detector: Detector, pictures: PictureSource) -> None:
@@ -72,25 +72,25 @@ class StrongLookEngine:
             ModelError: it is missing, damaged or too large for the memory; one line.
         """
         # The analysis process imports this module for its types alone.
-        from kilocam.analysis.enrichments.strong_look.detr import DetrDetector
+        from kilocam.analysis.enrichments.second_detector.detr import DetrDetector
         from kilocam.analysis.picture_reader import PictureReader
 
         return cls(DetrDetector(load_model(STRONG_MODEL, models)), PictureReader())
 
-    def look(self, task: StrongLookTask | ObjectEmbeddingTask) -> StrongLookOutcome:
+    def look(self, task: SecondDetectorTask | ObjectEmbeddingTask) -> SecondDetectorOutcome:
         """Decode the picture of a task, and search its motion or its box.
 
         Raises:
             FootageError: the picture cannot be decoded.
         """
         started_ns = time.process_time_ns()
-        if isinstance(task, StrongLookTask):
+        if isinstance(task, SecondDetectorTask):
             picture = picture_at(self._pictures, task.footage, task.motion.at_us, task.what)
             found, _ = task.corrections.apply(self.find_missed(picture, task.motion), picture)
         else:
             picture = task.decode(self._pictures)
             found = self.find_in_box(picture, task.box)
-        return StrongLookOutcome(
+        return SecondDetectorOutcome(
             found=found,
             aspect=picture.width / picture.height,
             cost_us=(time.process_time_ns() - started_ns) // 1000,

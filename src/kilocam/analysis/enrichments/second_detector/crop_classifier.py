@@ -57,7 +57,7 @@ class CropClassifier:
     @classmethod
     def load(
         cls,
-        package: str = "kilocam.analysis.enrichments.strong_look",
+        package: str = "kilocam.analysis.enrichments.second_detector",
         texts: Sequence[tuple[str, str]] = CLASS_TEXTS,
     ) -> Self:
         """Load those of a package."""

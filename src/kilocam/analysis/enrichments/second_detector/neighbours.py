@@ -1,4 +1,4 @@
-"""Finds the events beside a box, so that the strong look makes no second event of one object."""
+"""Finds the events beside a box, so that the second detector gives no object two events."""
 
 from collections.abc import Iterable
 
