@@ -8,15 +8,18 @@ from dataclasses import replace
 
 from kilocam.alerts.checks import find_with_words, fits_colour
 from kilocam.alerts.match import Watch
-from kilocam.alerts.types import Alert
+from kilocam.alerts.types import SavedSearchMatch
 from kilocam.core.database import Transaction
 from kilocam.events.plates.disclosure import is_masked
 from kilocam.events.visibility.audience import load_masks, show_events
 
 
-async def drop_hidden_alerts(
-    transaction: Transaction, tenant: str, alerts: Sequence[Alert], watches: Mapping[str, Watch]
-) -> tuple[Alert, ...]:
+async def drop_hidden_matches(
+    transaction: Transaction,
+    tenant: str,
+    alerts: Sequence[SavedSearchMatch],
+    watches: Mapping[str, Watch],
+) -> tuple[SavedSearchMatch, ...]:
     """Drop the saved-search matches that rest on a colour, word or plate that masks hide.
 
     The masks are those of the present audience, for which the events were read. `watches` has the

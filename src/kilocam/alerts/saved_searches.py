@@ -12,12 +12,12 @@ from uuid import UUID
 
 from kilocam.alerts.check_queue import queue_checks, release_checks
 from kilocam.alerts.checks import mark_plate
-from kilocam.alerts.masked_alerts import drop_hidden_alerts
+from kilocam.alerts.masked_alerts import drop_hidden_matches
 from kilocam.alerts.match import Match
 from kilocam.alerts.matcher import Matcher
 from kilocam.alerts.old_searches import repair_old_searches
 from kilocam.alerts.search_rows import Origin, parse_search, search_key, search_values
-from kilocam.alerts.types import Alert, AlertReference, SavedSearch, reference_from_row
+from kilocam.alerts.types import AlertReference, SavedSearch, SavedSearchMatch, reference_from_row
 from kilocam.alerts.watch_cache import WatchCache
 from kilocam.core import now_us
 from kilocam.core.database import Row, TenantDatabase, Transaction, delete_in_batches
@@ -162,7 +162,7 @@ class SavedSearchStore:
 
     async def alerts(
         self, tenant: str, after: int | None = None, *, limit: int = 100
-    ) -> tuple[tuple[Alert, ...], int]:
+    ) -> tuple[tuple[SavedSearchMatch, ...], int]:
         """Return the alerts after a number, or the newest ones, and the number to continue from.
 
         Alerts whose event was deleted are left out, and so are those of regions.
@@ -172,7 +172,7 @@ class SavedSearchStore:
 
     async def alerts_and_references(
         self, tenant: str, after: int | None, *, limit: int
-    ) -> tuple[tuple[Alert, ...], list[AlertReference], int]:
+    ) -> tuple[tuple[SavedSearchMatch, ...], list[AlertReference], int]:
         """Like `alerts`, but also return the references to matches that regions keep."""
         check_limit(limit)
         await self.catch_up(tenant)
@@ -187,14 +187,16 @@ class SavedSearchStore:
         references = [reference_from_row(row) for row in rows if row["region_camera"]]
         return found, references, rows[-1]["number"] if rows else after or 0
 
-    async def numbered_alerts(self, tenant: str, numbers: Sequence[int]) -> tuple[Alert, ...]:
+    async def numbered_alerts(
+        self, tenant: str, numbers: Sequence[int]
+    ) -> tuple[SavedSearchMatch, ...]:
         """Return those alerts with these numbers that still exist."""
         async with custom_plan_transaction(self._database, tenant) as transaction:
             query = _SQL["numbered_alerts"]
             rows = await transaction.fetch(query, tenant, list(numbers), self._origin)
             return await self._load_alerts(transaction, tenant, rows)
 
-    async def add_references(self, tenant: str, alerts: Sequence[Alert]) -> None:
+    async def add_references(self, tenant: str, alerts: Sequence[SavedSearchMatch]) -> None:
         """Store a reference to each of a region's matches, once, with a number of this server."""
         if rows := [(e.search, e.event_hash, e.event.camera, e.number) for e in alerts]:
             async with event_transaction(self._database, tenant) as transaction:
@@ -203,7 +205,7 @@ class SavedSearchStore:
 
     async def alerts_between(
         self, tenant: str, from_us: int, to_us: int, cameras: Sequence[str], *, limit: int
-    ) -> tuple[Alert, ...]:
+    ) -> tuple[SavedSearchMatch, ...]:
         """Return the alerts of events that began in [from, to), newest first; no cameras: all."""
         check_limit(limit)
         await self.catch_up(tenant)
@@ -246,7 +248,7 @@ class SavedSearchStore:
 
     async def _load_alerts(
         self, transaction: Transaction, tenant: str, rows: Sequence[Row]
-    ) -> tuple[Alert, ...]:
+    ) -> tuple[SavedSearchMatch, ...]:
         if not rows:
             return ()
         searches = (await self._cache.load(transaction, tenant)).by_name
@@ -256,7 +258,7 @@ class SavedSearchStore:
         }
         events = {each.id: each for each in await fetch_events(transaction, tenant, starts)}
         alerts = [
-            Alert(
+            SavedSearchMatch(
                 number=row["number"],
                 search=watch.search.name,
                 at_us=row["at_us"],
@@ -271,7 +273,7 @@ class SavedSearchStore:
         watches = {
             each.search.name: each for each in searches.values() if each.origin == self._origin
         }
-        return await drop_hidden_alerts(transaction, tenant, alerts, watches)
+        return await drop_hidden_matches(transaction, tenant, alerts, watches)
 
 
 async def _store_matches(transaction: Transaction, tenant: str, matches: Sequence[Match]) -> None:

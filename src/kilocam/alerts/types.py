@@ -39,7 +39,7 @@ class SavedSearch:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Alert:
+class SavedSearchMatch:
     """A match of a saved search: one event that fits it, as `/v1/alerts` lists it."""
 
     number: int

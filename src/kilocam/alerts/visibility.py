@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from kilocam.alerts.checks import reveals_hidden_face
 from kilocam.alerts.recognised_targets import may_see_names
 from kilocam.alerts.saved_searches import SavedSearchStore
-from kilocam.alerts.types import Alert, SavedSearch
+from kilocam.alerts.types import SavedSearch, SavedSearchMatch
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access import Caller, sees_unmasked
 
@@ -25,9 +25,12 @@ async def visible_searches(
     return [each for each in searches if each.is_visible(names, permitted)]
 
 
-async def visible_alerts(
-    searches: SavedSearchStore, cameras: CameraLookup, caller: Caller, alerts: Sequence[Alert]
-) -> Sequence[Alert]:
+async def visible_matches(
+    searches: SavedSearchStore,
+    cameras: CameraLookup,
+    caller: Caller,
+    alerts: Sequence[SavedSearchMatch],
+) -> Sequence[SavedSearchMatch]:
     """The saved-search matches whose event, face, checked picture and search the caller may see."""
     alerts = [
         each

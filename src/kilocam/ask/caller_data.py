@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from datetime import date, tzinfo
 
 from kilocam.alerts.condition import Condition
-from kilocam.alerts.types import Alert
+from kilocam.alerts.types import SavedSearchMatch
 from kilocam.ask.reads.local_reads import LocalReads
 from kilocam.ask.reads.similar_events import find_route, find_similar
 from kilocam.ask.reads.types import (
@@ -345,7 +345,7 @@ class CallerData:
             top = await self._sources.cameras.redact_results(self._caller, digest.top)
         return replace(digest, unusual=tuple(unusual), accounts=(), top=top)
 
-    async def alerts(self, wanted: EventFilter) -> Sequence[Alert]:
+    async def alerts(self, wanted: EventFilter) -> Sequence[SavedSearchMatch]:
         """The newest alerts of some cameras in a time."""
         with self._read("list_alerts", _times(wanted)) as summary:
             visible = await self._reads.alerts(wanted)

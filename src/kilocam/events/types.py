@@ -27,7 +27,7 @@ ANALYSED = "looked"
 _CURSOR = re.compile(r"(\d{1,18})-([0-9a-f]{32})")
 MAX_PAGE_SIZE = 500
 """Items of one page, at most."""
-HIDDEN_RESERVE = 100
+EXTRA_READS = 100
 """Number of extra events read for a page if the caller may not see all. Reading them takes no
 noticeable time."""
 
@@ -406,10 +406,10 @@ def decode_attributes(row: Row) -> dict[str, Any]:
     }
 
 
-def count_reserve[Item](access_filter: AccessFilter[Item] | None) -> int:
+def count_extra_reads[Item](access_filter: AccessFilter[Item] | None) -> int:
     """Return how many extra events to read, to make up for those that a filter will hide."""
     hides = access_filter is not None and not isinstance(access_filter, EditingFilter)
-    return HIDDEN_RESERVE if hides else 0
+    return EXTRA_READS if hides else 0
 
 
 def check_limit(limit: int) -> int:

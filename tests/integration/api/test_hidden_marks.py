@@ -10,7 +10,7 @@ from tests.fakes.whole_api import GATE, YARD
 from tests.integration.api.test_masked_events import BEHIND, LEFT_HALF, OPEN, walk
 
 from kilocam.core import DAY_US
-from kilocam.core.database.table_views import reading_through
+from kilocam.core.database.transaction import reading_through
 from kilocam.core.types.rotation import RotatedMask, RotationHistory
 from kilocam.core.types.turned_away import TurnedAway
 from kilocam.events import EventFilter

@@ -12,7 +12,7 @@ from kilocam.alerts.outputs.interfaces import BEGINNING
 from kilocam.alerts.outputs.sources import EventChangeSource, mask_message
 from kilocam.analysis import TimedBox
 from kilocam.core import DAY_US, format_time
-from kilocam.core.database.table_views import reading_through
+from kilocam.core.database.transaction import reading_through
 from kilocam.core.types.rotation import RotatedMask, RotationHistory
 from kilocam.core.types.turned_away import TurnedAway
 from kilocam.events import EnrichmentStore, EventFilter, WindowWriter

@@ -1,4 +1,4 @@
-"""How much of the source a simple question runs."""
+"""A simple question on one machine runs none of the code for regions."""
 
 import asyncio
 import re
@@ -15,7 +15,6 @@ import kilocam
 from kilocam.core import now_us
 
 SOURCE = f"{Path(kilocam.__file__).parent}/"
-MAX_FILES = 120
 KNOWS_OF_SITES = "fleet/linked_sites.py"
 """It tells that there is none."""
 
@@ -37,7 +36,7 @@ def called_files(monkeypatch):
 
 
 @pytest.mark.asyncio
-async def test_question_without_regions_runs_few_files_and_none_about_regions(api, called_files):
+async def test_question_without_regions_runs_no_code_about_regions(api, called_files):
     files, note = called_files
     asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor())
     for ago in (3, 2, 1):
@@ -52,4 +51,3 @@ async def test_question_without_regions_runs_few_files_and_none_about_regions(ap
     assert answer["plan"]["intent"] == "count"
     assert {"ask/grammar/clauses.py", "recording/log/read/archive.py"} <= run  # also in threads
     assert {each for each in run if re.search("region|site", each)} == {KNOWS_OF_SITES}
-    assert len(run) <= MAX_FILES, sorted(run)

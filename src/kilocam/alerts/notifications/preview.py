@@ -9,8 +9,8 @@ from kilocam.alerts.notifications.inbox import MAX_GROUP_US
 from kilocam.alerts.notifications.rules import (
     NotificationRule,
     Occurrence,
-    alert_occurrence,
     match_occurrence,
+    search_match_occurrence,
 )
 from kilocam.alerts.notifications.service import NotificationService
 from kilocam.alerts.saved_searches import SavedSearchStore
@@ -79,7 +79,11 @@ class RuleTrial:
             found = [replace(each, kind="search", search=search.name) for each in found]
         since_us = max(since_us or 0, span.start)
         return (
-            [e for e in found if rule.wants_alert(e) and rule.is_in_hours(e.at_us, self.zone)],
+            [
+                e
+                for e in found
+                if rule.wants_search_match(e) and rule.is_in_hours(e.at_us, self.zone)
+            ],
             since_us if since_us > week.start else None,
         )
 
@@ -92,7 +96,7 @@ class RuleTrial:
             self.user.tenant, span.start, span.stop, self.cameras, limit=_MAX_ALERTS
         )
         starts = [search.created_us, *(each.event.start_us for each in alerts[_MAX_ALERTS - 1 :])]
-        return [alert_occurrence(each) for each in alerts], max(starts)
+        return [search_match_occurrence(each) for each in alerts], max(starts)
 
 
 def count_messages(rule: NotificationRule, found: Sequence[Occurrence]) -> int:

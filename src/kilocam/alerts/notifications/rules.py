@@ -9,7 +9,7 @@ from pydantic import BaseModel, ConfigDict, Field
 from kilocam.alerts.checks import reveals_hidden_face
 from kilocam.alerts.condition import CONDITION_VERSION, Condition, check_condition
 from kilocam.alerts.match import Match
-from kilocam.alerts.types import Alert
+from kilocam.alerts.types import SavedSearchMatch
 from kilocam.core import MINUTE_US, now_us
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.problem_kinds import PROBLEM_KINDS
@@ -86,7 +86,7 @@ def match_occurrence(match: Match) -> Occurrence:
     )
 
 
-def alert_occurrence(alert: Alert) -> Occurrence:
+def search_match_occurrence(alert: SavedSearchMatch) -> Occurrence:
     """The occurrence for a match of a saved search."""
     event = alert.event
     return Occurrence(
@@ -127,7 +127,7 @@ class RuleConditions(Condition):
     ] = 120
     per_camera: Annotated[bool, Field(description="Never combine different cameras.")] = False
 
-    def wants_alert(self, occurrence: Occurrence) -> bool:
+    def wants_search_match(self, occurrence: Occurrence) -> bool:
         """Whether this rule waits for a saved search's match, ignoring cameras and hours."""
         if (self.trigger, occurrence.kind, self.search) != ("search", "search", occurrence.search):
             return False
@@ -262,7 +262,7 @@ class NotificationRule(Document, RuleConditions, RuleLanguage):
         return fits_mode and at_us >= self.active_from_us
 
 
-def may_know(
+def may_notify(
     rule: Condition, event: Event, shown: Event | None, detail: Mapping[str, str] | None = None
 ) -> bool:
     """Whether a user may be notified of a match, given `shown`, the event as that user sees it.

@@ -15,16 +15,16 @@ from kilocam.alerts.notifications.problems.notifier import ProblemNotifier
 from kilocam.alerts.notifications.rules import (
     Occurrence,
     Presence,
-    alert_occurrence,
     fault_occurrences,
     match_occurrence,
-    may_know,
+    may_notify,
+    search_match_occurrence,
 )
 from kilocam.alerts.notifications.sender import NotificationSender
 from kilocam.alerts.notifications.stored_rules import RuleCursor, RuleWatch, StoredRules
 from kilocam.alerts.past import PastMatcher
 from kilocam.alerts.saved_searches import SavedSearchStore
-from kilocam.alerts.types import Alert
+from kilocam.alerts.types import SavedSearchMatch
 from kilocam.core import HOUR_US, Clock, RetryDelay, SystemClock, group_values
 from kilocam.core.background import align_pause, wait_for_event
 from kilocam.core.database.exclusive_work import ExclusiveLock
@@ -154,8 +154,10 @@ class NotificationService:
             )
             await self.deliver(tenant, await self._match(tenant, rules, events))
             alerts, last_alert = await _read_alerts(self.searches, tenant, cursor.alerts)
-            await self.apply(tenant, [*fault_occurrences(events), *map(alert_occurrence, alerts)])
-            checked: Sequence[Alert] = ()
+            await self.apply(
+                tenant, [*fault_occurrences(events), *map(search_match_occurrence, alerts)]
+            )
+            checked: Sequence[SavedSearchMatch] = ()
             last_checked = cursor.checked
             if any(each.condition.description for each in rules.all):
                 store = self.searches.of_rules
@@ -205,16 +207,21 @@ class NotificationService:
             (rule, each)
             for each in found
             for rule in (by_search[each.search] if each.search else ())
-            if rule.wants_alert(each) and rule.is_in_hours(each.at_us, zone)
+            if rule.wants_search_match(each) and rule.is_in_hours(each.at_us, zone)
             if rule.covers(each.camera, self.users.groups(tenant, each.camera))
         ]
         await self.deliver(tenant, matches, region)
 
-    async def deliver_checked(self, tenant: str, alerts: Sequence[Alert], region: str = "") -> None:
+    async def deliver_checked(
+        self, tenant: str, alerts: Sequence[SavedSearchMatch], region: str = ""
+    ) -> None:
         """Notify of the matches that passed the picture check of a rule's description."""
         rules = (await self.rules.load(tenant)).by_name
         matches = [
-            (rules[each.search].condition, replace(alert_occurrence(each), kind="event", search=""))
+            (
+                rules[each.search].condition,
+                replace(search_match_occurrence(each), kind="event", search=""),
+            )
             for each in alerts
             if each.search in rules
         ]
@@ -262,7 +269,7 @@ class NotificationService:
             if user.sees(each.camera)
             and (
                 not each.event
-                or may_know(rule, each.event, shown.get(_view_key(each.event)), each.detail)
+                or may_notify(rule, each.event, shown.get(_view_key(each.event)), each.detail)
             )
             and (
                 each.checked_box is None
@@ -273,7 +280,7 @@ class NotificationService:
 
 async def _read_alerts(
     searches: SavedSearchStore, tenant: str, after: int
-) -> tuple[Sequence[Alert], int]:
+) -> tuple[Sequence[SavedSearchMatch], int]:
     with for_outside(tenant):
         return await searches.alerts(tenant, after, limit=_BATCH)
 

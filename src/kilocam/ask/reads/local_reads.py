@@ -11,8 +11,8 @@ from typing import Any, Literal, Protocol
 
 from kilocam.alerts.abilities import AbilityReader
 from kilocam.alerts.saved_searches import SavedSearchStore
-from kilocam.alerts.types import Alert
-from kilocam.alerts.visibility import visible_alerts
+from kilocam.alerts.types import SavedSearchMatch
+from kilocam.alerts.visibility import visible_matches
 from kilocam.ask.reads.types import (
     PAGE_SIZE,
     SWITCHED_OFF,
@@ -297,7 +297,7 @@ class LocalReads:
             self._tenant, self._narrow(wanted), bounds
         )
 
-    async def alerts(self, wanted: EventFilter) -> list[Alert]:
+    async def alerts(self, wanted: EventFilter) -> list[SavedSearchMatch]:
         """The newest alerts of some cameras in a time."""
         searches = self.sources.searches
         if self.caller.is_forwarded:
@@ -309,7 +309,7 @@ class LocalReads:
             self.caller.narrow(wanted.cameras),
             limit=PAGE_SIZE,
         )
-        return list(await visible_alerts(searches, self.sources.cameras, self.caller, found))
+        return list(await visible_matches(searches, self.sources.cameras, self.caller, found))
 
     async def picture_models(self) -> PictureModels:
         """The models that can judge pictures."""

@@ -337,7 +337,7 @@ class RtspSession:
         if len(messages) > MAX_MESSAGES:
             raise ConnectFailed(GapCause.PROTOCOL, "the camera sends RTSP messages without end")
         for message in messages:
-            answer = self._handshake.hear(message)
+            answer = self._handshake.handle_message(message)
             if len(self._responses) < ANSWERS_BYTES:
                 self._responses += answer
         messages.clear()

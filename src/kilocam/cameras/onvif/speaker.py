@@ -79,7 +79,7 @@ class CameraSpeaker:
             while data := await self._connection.receive():
                 for event in stream.feed(data):
                     if isinstance(event, Message) and not self._answers:
-                        self._answers = self._connection.handshake.hear(event.data)
+                        self._answers = self._connection.handshake.handle_message(event.data)
         self._is_ended = True
 
     async def _send_in_time(self, sound: bytes) -> None:

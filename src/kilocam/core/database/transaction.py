@@ -2,10 +2,11 @@
 
 import logging
 import time
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from contextvars import ContextVar
 from functools import lru_cache
-from typing import Any
+from typing import Any, Protocol
 
 import asyncpg
 from asyncpg import Connection
@@ -24,7 +25,6 @@ from kilocam.core.database.errors import (
     TenantUnavailable,
     UnknownTenant,
 )
-from kilocam.core.database.table_views import current_views
 
 Row = Mapping[str, Any]
 """A row by column name. `Any`: the type depends on the query."""
@@ -65,6 +65,43 @@ def text_array(values: Sequence[str]) -> str:
     if "\\" in joined or '"' in joined:
         values = [each.replace("\\", "\\\\").replace('"', '\\"') for each in values]
     return '{"' + '","'.join(values) + '"}' if values else "{}"
+
+
+class TableViews(Protocol):
+    """Views that take the place of some tables, whichever statement a task runs.
+
+    They are common table expressions with the names of the tables. Unlike a policy of row security,
+    they can change columns, and they leave the plans of all other readers as they are.
+    """
+
+    async def rewrite(
+        self, transaction: Transaction, sql: str, args: tuple[object, ...]
+    ) -> tuple[str, tuple[object, ...]]:
+        """The statement and the arguments to run in place of these."""
+
+    async def cache_key(self, transaction: Transaction) -> Hashable:
+        """Equal for views that show the same; empty if they hide nothing."""
+
+
+_views = ContextVar[TableViews | None]("table views", default=None)
+
+
+@contextmanager
+def reading_through(views: TableViews | None) -> Iterator[None]:
+    """Use these views during the block, and in the tasks that it starts. None: the tables."""
+    with _views.set(views):
+        yield
+
+
+async def views_key(transaction: Transaction) -> Hashable:
+    """Belongs in the key of each cache of what was read through the present views."""
+    views = _views.get()
+    return () if views is None else await views.cache_key(transaction)
+
+
+def current_views() -> TableViews | None:
+    """The views of the surrounding `reading_through`."""
+    return _views.get()
 
 
 class Transaction:

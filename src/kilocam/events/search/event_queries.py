@@ -60,7 +60,7 @@ from kilocam.events.types import (
     SearchMatch,
     WithdrawnEvent,
     check_limit,
-    count_reserve,
+    count_extra_reads,
     event_from_row,
 )
 
@@ -473,7 +473,7 @@ async def _page(
 ) -> ResultPage[Event]:
     """Read events after a cursor until a page is full."""
     after = _parse_page_start(cursor) if cursor else (None, None)
-    most = check_limit(limit) + 1 + count_reserve(access_filter)
+    most = check_limit(limit) + 1 + count_extra_reads(access_filter)
     access_filter = access_filter or pass_all
     found: list[Event] = []
     for _ in range(_MAX_READS):

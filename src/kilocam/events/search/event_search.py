@@ -23,7 +23,7 @@ from kilocam.events.types import (
     SearchMatch,
     SearchResult,
     check_limit,
-    count_reserve,
+    count_extra_reads,
 )
 
 NO_CONTEXT = QueryContext()
@@ -120,7 +120,7 @@ class EventSearch(ABC):
         Raises:
             InvalidEventRequest: the question has a time that cannot be read, or excludes something.
         """
-        most = check_limit(limit) + count_reserve(access_filter)
+        most = check_limit(limit) + count_extra_reads(access_filter)
         access_filter = access_filter or pass_all
 
         def plan(query: SearchQuery) -> SearchStep | None:

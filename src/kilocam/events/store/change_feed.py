@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 
 from kilocam.core import RetryDelay
 from kilocam.core.background import cancel_tasks, wait_for_event
-from kilocam.core.database.table_views import reading_through
+from kilocam.core.database.transaction import reading_through
 from kilocam.events.errors import EventsNotFound
 from kilocam.events.search.event_queries import EventQueries
 from kilocam.events.types import ChangeCursor, Event

@@ -94,11 +94,13 @@ class EventFaceStore:
                 count = await clear_person(transaction, tenant, person_id, _EVENTS_AT_ONCE)
 
 
-async def hold_people(transaction: Transaction, tenant: str, ids: Collection[str]) -> set[str]:
+async def lock_enrolled_people(
+    transaction: Transaction, tenant: str, ids: Collection[str]
+) -> set[str]:
     """Return which of these people are enrolled, and lock them until the transaction ends."""
     if not (wanted := [each for each in ids if each]):
         return set()
-    rows = await transaction.fetch(_SQL["hold_people"], tenant, PERSON_KIND, wanted)
+    rows = await transaction.fetch(_SQL["lock_enrolled_people"], tenant, PERSON_KIND, wanted)
     return {row["id"] for row in rows}
 
 
@@ -129,7 +131,7 @@ async def _save(
 
     With `named`, only that person's name is replaced, even by a less informative result.
     """
-    if face == FACE_KNOWN and not await hold_people(transaction, key.tenant, [person_id]):
+    if face == FACE_KNOWN and not await lock_enrolled_people(transaction, key.tenant, [person_id]):
         return False
     await transaction.execute(_EVENT_SQL["hold"], key.tenant, [key.partition])
     replaced = list(_ORDER[: _ORDER.index(face)] if is_news and named is None else _ORDER)

@@ -1,4 +1,4 @@
--- name: hold_people
+-- name: lock_enrolled_people
 -- Those of some people who are enrolled. They cannot be removed until the transaction ends.
 select id from document where tenant = $1 and kind = $2 and id = any($3::text[]) for key share;
 

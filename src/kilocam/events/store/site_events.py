@@ -23,7 +23,7 @@ from kilocam.events.partitions import earliest_row_us, valid_days
 from kilocam.events.public_event import SITE_SCORE_DIGITS
 from kilocam.events.rules.hits import LoadRules, apply_rules
 from kilocam.events.store.camera_faults import save_lasting_faults
-from kilocam.events.store.faces import hold_people
+from kilocam.events.store.faces import lock_enrolled_people
 from kilocam.events.store.unstorable_windows import UnstorableWindows
 from kilocam.events.transactions import event_transaction, fetch_event_rows, map_event_errors
 
@@ -131,7 +131,10 @@ class SiteEventStore:
         self, transaction: Transaction, tenant: str, copies: Sequence[SiteEvent]
     ) -> None:
         # A site that was away may still name a person who has been removed.
-        enrolled = {"", *await hold_people(transaction, tenant, {c.person_id for c in copies})}
+        enrolled = {
+            "",
+            *await lock_enrolled_people(transaction, tenant, {c.person_id for c in copies}),
+        }
         copies = [c if c.person_id in enrolled else replace(c, person_id="") for c in copies]
         newest = {copy.event_id: _mark_best(copy) for copy in copies}
         ids = sorted(newest)

@@ -12,7 +12,7 @@ from uuid import UUID
 
 from kilocam.core import HOUR_US
 from kilocam.core.database import TenantDatabase, Transaction
-from kilocam.core.database.table_views import current_views, reading_through
+from kilocam.core.database.transaction import current_views, reading_through
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.events.moves import whole_event
 from kilocam.events.partitions import earliest_row_us

@@ -15,7 +15,7 @@ from blake3 import blake3
 from kilocam.core import format_time
 from kilocam.core.database import Transaction
 from kilocam.core.database.named_queries import insert_fragments, load_queries
-from kilocam.core.database.table_views import reading_through
+from kilocam.core.database.transaction import reading_through
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.geometry import Point
 from kilocam.core.types.rotation import SWITCH_US, RotatedMask, masks_at

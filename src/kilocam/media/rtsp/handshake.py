@@ -425,7 +425,7 @@ class Handshake:
 
     # -- while playing
 
-    def hear(self, message: bytes) -> bytes:
+    def handle_message(self, message: bytes) -> bytes:
         """Process an RTSP message found between frames; return the answer, mostly empty."""
         return b"" if self._keep_alive is None else self._keep_alive.handle_message(message)
 

@@ -22,7 +22,7 @@ from tests.integration.alerts.notifications.test_service import inbox, put_rule
 from kilocam.alerts import matcher
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.match import Check
-from kilocam.alerts.notifications.rules import may_know
+from kilocam.alerts.notifications.rules import may_notify
 from kilocam.alerts.notifications.stored_rules import _search_rule_id
 from kilocam.core import format_time, now_us
 from kilocam.core.failures import TASK_FAILING, LastingFailure, current_failures
@@ -122,8 +122,8 @@ async def test_rule_tells_no_plate_and_no_caption_behind_a_mask(api):
 async def test_colour_in_words_counts_although_the_caption_is_hidden(api):
     event = await api.stores.events.event("default", await see(api, 1, colours=("red",)))
     captioned = replace(event, description="a ladder")
-    assert may_know(Condition(words=("blue or red",)), captioned, event)
-    assert not may_know(Condition(words=("red", "ladder")), captioned, event)
+    assert may_notify(Condition(words=("blue or red",)), captioned, event)
+    assert not may_notify(Condition(words=("red", "ladder")), captioned, event)
 
 
 async def test_description_of_a_rule_is_checked_until_the_rule_or_its_user_goes(api, model):

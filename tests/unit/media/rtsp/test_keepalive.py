@@ -91,7 +91,7 @@ def test_quirk_8_refused_method_is_replaced_by_options(camera: MakeCamera) -> No
     handshake = playing(cam)
     handshake.keep_alive(0)
     cam.will_answer("GET_PARAMETER", "451 Parameter Not Understood")
-    assert handshake.hear(cam.answer(due(handshake))) == b""
+    assert handshake.handle_message(cam.answer(due(handshake))) == b""
     assert due(handshake).startswith(b"OPTIONS ")
     assert Quirk.KEEP_ALIVE_REFUSED in handshake.quirks
 
@@ -104,9 +104,9 @@ def test_quirk_8_stale_nonce_is_replaced_once(camera: MakeCamera) -> None:
     stale = 'WWW-Authenticate: Digest realm="r", nonce="{}", stale=true'
     cam.will_answer("GET_PARAMETER", "401 Unauthorized", stale.format(2))
     cam.will_answer("GET_PARAMETER", "401 Unauthorized", stale.format(3))
-    again = handshake.hear(cam.answer(due(handshake)))
+    again = handshake.handle_message(cam.answer(due(handshake)))
     assert b'nonce="2"' in again
-    assert handshake.hear(cam.answer(again)) == b""
+    assert handshake.handle_message(cam.answer(again)) == b""
     assert b'nonce="3"' in due(handshake)
     assert Quirk.STALE_NONCE in handshake.quirks
 
@@ -116,7 +116,7 @@ def test_unauthorized_keep_alive_without_credentials_is_ignored(camera: MakeCame
     handshake = playing(cam)
     handshake.keep_alive(0)
     cam.will_answer("GET_PARAMETER", "401 Unauthorized", 'WWW-Authenticate: Basic realm="r"')
-    assert handshake.hear(cam.answer(due(handshake))) == b""
+    assert handshake.handle_message(cam.answer(due(handshake))) == b""
 
 
 @pytest.mark.parametrize(
@@ -127,7 +127,7 @@ def test_quirk_9_requests_of_the_camera_are_answered(
 ) -> None:
     handshake = playing(camera())
     asked = f"{method} * RTSP/1.0\r\ncseq: 41\r\nSession: 5E55\r\n\r\n".encode()
-    answer = handshake.hear(asked).decode()
+    answer = handshake.handle_message(asked).decode()
     assert answer.startswith(f"RTSP/1.0 {status} ")
     assert "\r\nCSeq: 41\r\nSession: 5E55\r\n" in answer
     assert Quirk.CALLS_CLIENT in handshake.quirks
@@ -138,10 +138,10 @@ def test_quirk_9_requests_of_the_camera_are_answered(
     [b"", b"\xff\xfe", b"RTSP/1.0 200 OK\r\nCSeq: 999\r\n\r\n", b"RTSP/1.0 100 Continue\r\n\r\n"],
 )
 def test_unknown_messages_are_ignored(camera: MakeCamera, message: bytes) -> None:
-    assert playing(camera()).hear(message) == b""
+    assert playing(camera()).handle_message(message) == b""
 
 
 def test_no_keep_alive_is_due_before_play(camera: MakeCamera) -> None:
     handshake = camera().handshake
     assert handshake.keep_alive(0) is None
-    assert handshake.hear(b"OPTIONS * RTSP/1.0\r\n\r\n") == b""
+    assert handshake.handle_message(b"OPTIONS * RTSP/1.0\r\n\r\n") == b""

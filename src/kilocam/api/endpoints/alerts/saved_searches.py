@@ -10,7 +10,7 @@ from pydantic import AfterValidator, Field
 from kilocam.alerts.condition import ALL_HOURS, Condition
 from kilocam.alerts.notifications.search_editor import SearchEditor
 from kilocam.alerts.search_rows import wanted_labels
-from kilocam.alerts.types import Alert, SavedSearch
+from kilocam.alerts.types import SavedSearch, SavedSearchMatch
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.events import Limit
 from kilocam.api.endpoints.typed_times import TypedTimes
@@ -240,7 +240,7 @@ class SavedSearchEndpoints(EndpointSet):
         return CreatedAlert(**dict(_saved_out(saved)), rule=rule)
 
 
-def alert_out(alert: Alert) -> AlertOut:
+def alert_out(alert: SavedSearchMatch) -> AlertOut:
     """An alert in the form of the API."""
     return AlertOut(
         id=alert.number,

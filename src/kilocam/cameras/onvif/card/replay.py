@@ -196,7 +196,9 @@ class _PacedReceiver:
             raise ReplayFailed("its replay does not come to an end")
         if (left := self._bucket.left) < 0:
             await asyncio.sleep(-left / self._options.bytes_per_s)
-        answers = b"".join(map(handshake.hear, messages)) + (handshake.keep_alive(now_us) or b"")
+        answers = b"".join(map(handshake.handle_message, messages)) + (
+            handshake.keep_alive(now_us) or b""
+        )
         messages.clear()
         try:
             async with asyncio.timeout(silence_s):

@@ -7,7 +7,7 @@ from itertools import chain
 from kilocam.core import DAY_US, MINUTE_US, group_values, now_us
 from kilocam.core.cache import Cache
 from kilocam.core.database import Row, TenantDatabase, Transaction
-from kilocam.core.database.table_views import views_key
+from kilocam.core.database.transaction import views_key
 from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.events.columns import load_event_queries
 from kilocam.events.moves import move_at

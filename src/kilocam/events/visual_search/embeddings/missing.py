@@ -11,7 +11,7 @@ from typing import NamedTuple
 from kilocam.core import DAY_US, HOUR_US, Clock
 from kilocam.core.cache import Cache
 from kilocam.core.database import TenantDatabase, Transaction
-from kilocam.core.database.table_views import views_key
+from kilocam.core.database.transaction import views_key
 from kilocam.core.types.object_classes import SEEN_LABELS
 from kilocam.events.columns import load_event_queries
 from kilocam.events.imported_ranges import load_last_imports

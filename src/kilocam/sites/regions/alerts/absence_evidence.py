@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 
 from kilocam.alerts.absence.evidence import AbsenceEvidence, Fit, FitPage
 from kilocam.alerts.condition import Condition
-from kilocam.alerts.notifications.rules import may_know
+from kilocam.alerts.notifications.rules import may_notify
 from kilocam.alerts.watch_cache import parse_condition
 from kilocam.core import SECOND_US, ConfigError
 from kilocam.core.cache import Cache
@@ -132,7 +132,7 @@ class RegionEvidence:
                     each.verdict if each.event.id in clear else None,
                 )
                 for each in page.fits
-                if may_know(condition, each.event, shown.get(each.event.id))
+                if may_notify(condition, each.event, shown.get(each.event.id))
             ],
         )
 

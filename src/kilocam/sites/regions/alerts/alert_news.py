@@ -11,10 +11,10 @@ from pydantic_core import to_json
 
 from kilocam.alerts.match import Watch, Watches
 from kilocam.alerts.notifications import NotificationService, Occurrence
-from kilocam.alerts.notifications.rules import fault_occurrences, match_occurrence, may_know
+from kilocam.alerts.notifications.rules import fault_occurrences, match_occurrence, may_notify
 from kilocam.alerts.saved_searches import SavedSearchStore
-from kilocam.alerts.types import Alert, SavedSearch
-from kilocam.alerts.visibility import visible_alerts
+from kilocam.alerts.types import SavedSearch, SavedSearchMatch
+from kilocam.alerts.visibility import visible_matches
 from kilocam.core import DAY_US, HOUR_US, KilocamError, now_us
 from kilocam.events import ChangeCursor, Event, EventsNotFound
 from kilocam.fleet.access import Caller
@@ -43,7 +43,7 @@ class News(BaseModel):
 
     matches: list[SharedMatch]
     faults: Annotated[list[Occurrence], Field(max_length=3 * BATCH)]
-    alerts: Annotated[list[Alert], Field(max_length=BATCH)]
+    alerts: Annotated[list[SavedSearchMatch], Field(max_length=BATCH)]
     after: Position
     has_more: bool
 
@@ -69,7 +69,7 @@ class NewsReader:
         return News(
             matches=await self._match(caller, watches, events),
             faults=fault_occurrences(faults),
-            alerts=list(await visible_alerts(self._copies, self._cameras, caller, alerts)),
+            alerts=list(await visible_matches(self._copies, self._cameras, caller, alerts)),
             after=Position(events=str(events[-1].changed if events else after), alerts=last_alert),
             has_more=BATCH in (len(events), len(alerts)),
         )
@@ -85,14 +85,16 @@ class NewsReader:
         shared: dict[object, SharedMatch] = {}
         for match in matches:
             event = shown.get((match.event.id, match.event.plate_match))
-            if event and may_know(match.condition, match.event, event, match.detail):
+            if event and may_notify(match.condition, match.event, event, match.detail):
                 key = event.id, event.plate_match, match.at_us, match.key, *match.detail.items()
                 if key not in shared:
                     shared[key] = SharedMatch(match_occurrence(replace(match, event=event)), [])
                 shared[key].rules.append(match.watch.name)
         return list(shared.values())
 
-    async def _alerts_after(self, tenant: str, after: int) -> tuple[Sequence[Alert], int]:
+    async def _alerts_after(
+        self, tenant: str, after: int
+    ) -> tuple[Sequence[SavedSearchMatch], int]:
         _, newest = await self._copies.alerts(tenant, limit=1)
         if newest == after:
             return (), after

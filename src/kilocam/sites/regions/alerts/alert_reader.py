@@ -11,8 +11,8 @@ from typing import Annotated
 from pydantic import BaseModel, Field
 
 from kilocam.alerts.saved_searches import SavedSearchStore
-from kilocam.alerts.types import Alert, AlertReference
-from kilocam.alerts.visibility import visible_alerts
+from kilocam.alerts.types import AlertReference, SavedSearchMatch
+from kilocam.alerts.visibility import visible_matches
 from kilocam.core import HOUR_US, KilocamError, now_us
 from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet.access import Caller
@@ -35,26 +35,26 @@ class AlertReader:
         self._searches = searches
         self._cameras = cameras
         self._regions = regions
-        self._get = regions.share("get_alerts", _Numbers, list[Alert], self._numbered)
+        self._get = regions.share("get_alerts", _Numbers, list[SavedSearchMatch], self._numbered)
 
     async def read(
         self, caller: Caller, after: int | None, limit: int
-    ) -> tuple[list[Alert], list[AlertReference], int]:
+    ) -> tuple[list[SavedSearchMatch], list[AlertReference], int]:
         """Those after a number, or the newest ones; and the last number."""
         local, references, last = await self._searches.alerts_and_references(
             caller.tenant, after, limit=limit
         )
         found, unread = await self.resolve(caller, references)
         await self._regions.note_disconnected(caller)
-        found += await visible_alerts(self._searches, self._cameras, caller, local)
+        found += await visible_matches(self._searches, self._cameras, caller, local)
         return sorted(found, key=lambda each: each.number), unread, last
 
     async def resolve(
         self, caller: Caller, references: Sequence[AlertReference]
-    ) -> tuple[list[Alert], list[AlertReference]]:
+    ) -> tuple[list[SavedSearchMatch], list[AlertReference]]:
         """Those of some references."""
         references = [each for each in references if caller.principal.sees(each.camera)]
-        found: list[Alert] = []
+        found: list[SavedSearchMatch] = []
         unread: list[AlertReference] = []
 
         async def ask(site: LinkedSite) -> None:
@@ -71,16 +71,16 @@ class AlertReader:
                 for each in alerts
                 if (reference := own.pop((each.search, each.event_hash), None))
             ]
-            found.extend(await visible_alerts(self._searches, self._cameras, caller, numbered))
+            found.extend(await visible_matches(self._searches, self._cameras, caller, numbered))
 
         if cameras := {each.camera for each in references}:
             await asyncio.gather(*map(ask, await self._regions.concerned(caller, cameras)))
         return sorted(found, key=lambda each: each.number), unread
 
-    async def _numbered(self, caller: Caller, given: _Numbers) -> list[Alert]:
+    async def _numbered(self, caller: Caller, given: _Numbers) -> list[SavedSearchMatch]:
         copies = self._searches.of_central
         alerts = await copies.numbered_alerts(caller.tenant, given.numbers)
-        return list(await visible_alerts(copies, self._cameras, caller, alerts))
+        return list(await visible_matches(copies, self._cameras, caller, alerts))
 
 
 def resume_number(last: int, unread: Sequence[AlertReference]) -> int:

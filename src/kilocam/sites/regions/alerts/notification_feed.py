@@ -15,8 +15,8 @@ from itertools import chain, filterfalse
 from pydantic import BaseModel
 
 from kilocam.alerts.notifications import NotificationService, Occurrence
-from kilocam.alerts.notifications.rules import alert_occurrence
-from kilocam.alerts.types import Alert
+from kilocam.alerts.notifications.rules import search_match_occurrence
+from kilocam.alerts.types import SavedSearchMatch
 from kilocam.core import DAY_US, RetryDelay, now_us, skip_partial_outage
 from kilocam.core.failures import TASK_FAILING, LastingFailure
 from kilocam.core.types.api_model import Nothing
@@ -127,7 +127,7 @@ class RegionFollower:
             if id_ in rules
         ]
         await service.deliver(tenant, matches, site.name)
-        alerts = [each for each in news.alerts if _is_valid(alert_occurrence(each), site)]
+        alerts = [each for each in news.alerts if _is_valid(search_match_occurrence(each), site)]
         of_rules = [
             replace(each, search=each.search.removeprefix(RULE_PREFIX))
             for each in alerts
@@ -137,9 +137,11 @@ class RegionFollower:
         alerts = await self._with_known_names(tenant, alerts)
         await service.searches.add_references(tenant, alerts)
         faults = [each for each in news.faults if each.is_fault and _is_valid(each, site)]
-        await service.apply(tenant, [*faults, *map(alert_occurrence, alerts)], site.name)
+        await service.apply(tenant, [*faults, *map(search_match_occurrence, alerts)], site.name)
 
-    async def _with_known_names(self, tenant: str, alerts: Sequence[Alert]) -> list[Alert]:
+    async def _with_known_names(
+        self, tenant: str, alerts: Sequence[SavedSearchMatch]
+    ) -> list[SavedSearchMatch]:
         """The alerts of present searches that fit the lists and the names of this server."""
         searches = await self._service.searches.list_searches(tenant) if alerts else ()
         conditions = {each.name: each.condition for each in searches}

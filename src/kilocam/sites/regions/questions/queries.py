@@ -33,7 +33,7 @@ from kilocam.events.search.facets import MatchScope, merge_facets
 from kilocam.events.search.merging import divide_candidates, keep_best_matches
 from kilocam.events.search.query_parser import SearchQuery
 from kilocam.events.search.ranking import ALL_CANDIDATES, CandidateLimits, CandidateStarts
-from kilocam.events.types import HIDDEN_RESERVE, MAX_PAGE_SIZE
+from kilocam.events.types import EXTRA_READS, MAX_PAGE_SIZE
 from kilocam.events.visibility.camera_lookup import CameraLookup, access_filter
 from kilocam.fleet.access import Caller
 from kilocam.sites.calls.region_calls import CENTRAL, Regions
@@ -98,7 +98,7 @@ class SharedQueries:
         return split.narrow(CENTRAL, replace(wanted, cameras=cameras))
 
     async def _matches(self, caller: Caller, step: SearchStep) -> _Matches:
-        most = min(step.most, MAX_PAGE_SIZE + HIDDEN_RESERVE)
+        most = min(step.most, MAX_PAGE_SIZE + EXTRA_READS)
         step = replace(step, wanted=await self.narrow(caller, step.wanted), most=most)
         found = await self.local.find_matches(caller.tenant, step)
         starts = CandidateStarts()

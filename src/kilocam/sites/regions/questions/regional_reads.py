@@ -7,8 +7,8 @@ from datetime import date, tzinfo
 from itertools import chain
 from typing import override
 
-from kilocam.alerts.types import Alert
-from kilocam.alerts.visibility import visible_alerts
+from kilocam.alerts.types import SavedSearchMatch
+from kilocam.alerts.visibility import visible_matches
 from kilocam.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, CameraState, RecordedFootage
 from kilocam.ask.coverage import MAX_CAMERAS
 from kilocam.ask.reads.local_reads import (
@@ -299,11 +299,11 @@ class RegionalReads(_ReadsWithSiteSetups):
         )
 
     @override
-    async def alerts(self, wanted: EventFilter) -> list[Alert]:
+    async def alerts(self, wanted: EventFilter) -> list[SavedSearchMatch]:
         parts = await self._shared.alerts.gather(self.caller, wanted, wanted.cameras)
         newest = sorted(chain(*parts.values()), key=lambda each: -each.at_us)[:PAGE_SIZE]
         sources = self.sources
-        return list(await visible_alerts(sources.searches, sources.cameras, self.caller, newest))
+        return list(await visible_matches(sources.searches, sources.cameras, self.caller, newest))
 
     @override
     async def picture_models(self) -> PictureModels:

@@ -8,7 +8,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from kilocam.alerts.types import Alert
+from kilocam.alerts.types import SavedSearchMatch
 from kilocam.ask import AnalysisCoverage, CameraRule, RecordedFootage
 from kilocam.ask.reads.local_reads import LocalReads, ReadSources
 from kilocam.ask.service import ASK_TIMEOUT_S
@@ -153,7 +153,10 @@ class SharedReads:
             lambda caller, given: reads(caller).counts(given.wanted, given.bounds),
         )
         self.alerts = share(
-            "ask_alerts", EventFilter, list[Alert], lambda caller, e: reads(caller).alerts(e)
+            "ask_alerts",
+            EventFilter,
+            list[SavedSearchMatch],
+            lambda caller, e: reads(caller).alerts(e),
         )
         self.models = share(
             "ask_models", Nothing, PictureModels, lambda caller, _: reads(caller).picture_models()
