@@ -35,7 +35,8 @@ _DEFLATE_BITS = -11
 _MAX_SAMPLED = 20_000
 _VERDICTS = {each.value: each for each in Verdict}
 _MISSED = "missed"
-"""The pseudo verdict under which a picture's unexplained movements are stored among its boxes."""
+"""Marks a stored box as motion in which no object was detected. It stands in the place where
+other boxes have their `Verdict`, which says what became of the detection."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

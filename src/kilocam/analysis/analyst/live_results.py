@@ -1,4 +1,4 @@
-"""Stores the results of live analysis: objects, and faults of pictures."""
+"""Stores the results of live analysis: objects, and faults such as a covered or blurred view."""
 
 from collections.abc import Callable, Sequence
 from typing import override

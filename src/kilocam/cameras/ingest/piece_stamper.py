@@ -79,7 +79,7 @@ class PieceStamper:
 
     @property
     def max_pause_us(self) -> int:
-        """The longest wait for the next frame that is no gap at this frame rate; 0 before any."""
+        """The longest pause between frames that is no gap at this frame rate; 0 without a frame."""
         since_us, frames_before, usual_us = self._pause
         if (frames := self.frames - frames_before) > 1:
             usual_us = max(1, (self.end_us - since_us) // (frames - 1))

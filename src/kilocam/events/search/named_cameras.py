@@ -213,7 +213,10 @@ def _word_ends(text: str, max_letters: int) -> Iterator[int]:
 
 
 def _choose(names: Sequence[_Name], typed: str, *, wants_group: bool) -> list[_Name]:
-    """Return what is meant among names that are spelt alike: first those that are typed exactly."""
+    """Return the best of several camera and group names that are spelt alike.
+
+    A group wins if `wants_group` is set, and loses otherwise. Then the exact spelling wins.
+    """
 
     def rank(name: _Name) -> tuple[bool, bool, _Kind]:
         return (name.kind is _Kind.GROUP) != wants_group, name.text.lower() != typed, name.kind

@@ -72,7 +72,7 @@ class MaskedTables:
 
     @property
     def fresh_masks(self) -> Mapping[str, Redactions] | None:
-        """The masks if they were read recently; None if `load_masks` must ask the database."""
+        """Each camera's privacy masks if read recently; None if `load_masks` must read them."""
         return self._masks if time.monotonic() < self._until_s else None
 
     async def load_masks(self, transaction: Transaction) -> Mapping[str, Redactions]:

@@ -197,7 +197,7 @@ class IndexBuilder:
     def footer_payload(
         self, index_offset: int, index_header: bytes, index_length: int, sealed_us: int, flags: int
     ) -> bytes:
-        """The payload of the footer. The builder does not change, as P3 may be repeated."""
+        """The payload of the footer. The builder stays as it is, as sealing may be retried."""
         headers = self._headers.copy()
         headers.update(index_header)
         return _FOOTER.pack(

@@ -141,7 +141,7 @@ def absorb_change(
 def _learn_cells(
     fitted: Cells, step: Cells, noise: Cells, elapsed_us: int, *, slow: Mask, changed: Mask
 ) -> bytes:
-    """Move the background towards a picture, and return its packed cells.
+    """Move the background towards a picture, and return it in the form of `Background.cells`.
 
     Args:
         fitted: the background in the light of the picture.

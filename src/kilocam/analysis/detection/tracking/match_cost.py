@@ -118,7 +118,7 @@ def overlap_cost(track: TrackedObject, found: Detection, least: float) -> float:
 
 
 def resting_cost(track: TrackedObject, found: Detection) -> float:
-    """Match a detection that looks like the background with a track that still stands there."""
+    """The cost of matching a detection without motion to a track that stands at its place."""
     is_there = track.is_in_place or (track.is_adopted and track.still)
     overlap = iou(track.box, found.box) if is_there and _is_same_kind(track, found) else 0.0
     return _MATCH - overlap if overlap >= MIN_OVERLAP_RESTING else 0.0
