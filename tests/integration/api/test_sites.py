@@ -155,6 +155,8 @@ async def test_site_without_a_version_must_report_its_state_boxes(
         if sends_states:
             assert (await north.post("/v1/site/states", json={"boxes": []})).is_success
         assert (await north.post("/v1/site/report", json=report)).status_code == status
+        assert (await north.post("/v1/site/states", json={"boxes": []})).is_success  # late
+        assert (await north.post("/v1/site/report", json=report)).is_success
 
 
 async def test_site_changes_only_its_own_cameras(gateway: GatewayFixture) -> None:

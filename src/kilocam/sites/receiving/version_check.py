@@ -68,7 +68,9 @@ class SiteVersionCheck:
     async def check(self, tenant: str, site: str, report: SiteReport) -> None:
         """Raise `SiteTooOld` for a report of a site that is too old."""
         run = self._run_of(tenant, site, report)
-        if run.is_too_old is None:
+        if run.is_too_old and report.events == "send":
+            run.is_too_old = await self._judge(run, report) is not False  # boxes may come late
+        elif run.is_too_old is None:
             run.is_too_old = await self._judge(run, report)
             if run.is_too_old:
                 _log.warning("tenant %s: %s", tenant, SiteTooOld(site))
