@@ -6,7 +6,8 @@ from dataclasses import dataclass, field, fields
 
 from tests.fakes.image_files import no_picture
 
-from kilocam.ask.reads.local_reads import CallerReads, ReadSources
+from kilocam.ask.reads.caller_reads import CallerReads
+from kilocam.ask.reads.local_reads import ReadSources
 from kilocam.core import SystemClock
 from kilocam.core.database import TenantDatabase
 from kilocam.events import (

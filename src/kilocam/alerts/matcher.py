@@ -27,7 +27,7 @@ from kilocam.events.transactions import event_transaction
 from kilocam.events.visibility.audience import for_outside, show_to_audience
 from kilocam.fleet import CameraDetails, DocumentStore, FleetUnavailable, list_documents
 from kilocam.fleet.plates.lists import PlateDirectory
-from kilocam.fleet.tenant_choices import ChosenTimeZone
+from kilocam.fleet.time_zone import ChosenTimeZone
 
 _SQL = load_queries("kilocam.alerts")
 

@@ -20,7 +20,6 @@ from kilocam.api.endpoints.cameras.camera_controls import CONTROL_PROBLEMS
 from kilocam.api.endpoints.events.events import EVENT_PROBLEMS
 from kilocam.api.endpoints.footage.imports import IMPORT_PROBLEMS
 from kilocam.api.endpoints.outputs import OUTPUT_PROBLEMS
-from kilocam.api.input_checks import RequestTextLimits
 from kilocam.api.mcp_endpoint import McpEndpoint
 from kilocam.api.media_links import MediaLinks
 from kilocam.api.middleware import (
@@ -50,6 +49,7 @@ from kilocam.api.routes.tunnel_route import TunnelRoute
 from kilocam.api.routes.user_sign_in import UserSignInRoutes
 from kilocam.api.routes.whep import WhepRoutes
 from kilocam.api.routing import LazyRoute, RouteSet
+from kilocam.api.text_limits import RequestTextLimits
 from kilocam.core import KilocamError
 from kilocam.core.metrics import Metrics
 from kilocam.core.operations import (

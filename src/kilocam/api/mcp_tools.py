@@ -43,8 +43,9 @@ from starlette.types import Receive, Scope, Send
 
 from kilocam import __version__
 from kilocam.api.catalogue import Catalogue, Endpoint, close_body
-from kilocam.api.input_checks import add_text_limits, call_endpoint, read_query
+from kilocam.api.input_checks import call_endpoint, read_query
 from kilocam.api.problems import ProblemTranslator
+from kilocam.api.text_limits import add_text_limits
 from kilocam.events.visibility.audience import for_outside
 from kilocam.fleet.access import BinaryAnswer, Caller, Problem, role_allows
 

@@ -12,8 +12,8 @@ from fastapi import FastAPI
 from pydantic import BaseModel
 
 from kilocam.api.authentication import SESSION_COOKIE
-from kilocam.api.input_checks import MAX_TEXT_LENGTH, add_text_limits
 from kilocam.api.problems import CONTENT_TYPE
+from kilocam.api.text_limits import MAX_TEXT_LENGTH, add_text_limits
 
 JsonObject = dict[str, Any]
 """`Any`: JSON."""

@@ -10,6 +10,7 @@ from datetime import date, tzinfo
 
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.types import SavedSearchMatch
+from kilocam.ask.countable_events import countable_events
 from kilocam.ask.reads.local_reads import LocalReads
 from kilocam.ask.reads.similar_events import find_route, find_similar
 from kilocam.ask.reads.types import (
@@ -21,7 +22,6 @@ from kilocam.ask.reads.types import (
     RecognitionSetup,
     RecordedFootage,
 )
-from kilocam.ask.reliable_events import countable_events
 from kilocam.ask.types import Citation, ReportStep, Step
 from kilocam.core import KilocamError, format_time
 from kilocam.core.names import NamedCamera

@@ -33,30 +33,18 @@ from kilocam.ask.answers.recognition.people import add_who
 from kilocam.ask.answers.single_events import answer_about_event, with_neighbour
 from kilocam.ask.answers.summaries import summarise
 from kilocam.ask.answers.unknown_things import add_unknown_things
-from kilocam.ask.answers.unmatched_words import (
-    describe_unmatched_words,
-    find_similar_spelling,
-)
+from kilocam.ask.answers.unmatched_words import describe_unmatched_words, find_similar_spelling
 from kilocam.ask.coverage import find_coverage
 from kilocam.ask.coverage_text import list_missing
 from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
 from kilocam.ask.plate_questions import describe_plates
-from kilocam.ask.text_format import (
-    format_camera,
-    format_range_with_zone,
-    join_parts,
-    join_words,
-)
+from kilocam.ask.text_format import format_camera, format_range_with_zone, join_parts, join_words
 from kilocam.ask.types import BUILT_IN, CurrentPicture, Reply
 from kilocam.ask.wording.answer_text import format_answer, format_pending_answer
-from kilocam.ask.wording.event_text import (
-    describe_classes,
-    describe_scope,
-    quote_words,
-    repeat_note,
-)
+from kilocam.ask.wording.event_text import describe_classes, quote_words
+from kilocam.ask.wording.match_text import describe_scope, repeat_note
 from kilocam.core.ids import EventSource
 from kilocam.core.languages import translate, translate_count
 from kilocam.core.types.object_classes import DETECTOR_LABELS, SPEECH

@@ -9,7 +9,7 @@ from uuid import UUID
 from pydantic import AwareDatetime, Field
 
 from kilocam.alerts.condition import Condition
-from kilocam.ask.grammar.clauses import with_cameras
+from kilocam.ask.grammar.places import with_cameras
 from kilocam.ask.grammar.refusals import check_plan
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.plan import (

@@ -11,17 +11,13 @@ from datetime import UTC, tzinfo
 
 from kilocam.ask.grammar import follow_ups, intents
 from kilocam.ask.grammar.alerts import read_alert
+from kilocam.ask.grammar.breakdowns import cut_breakdown
+from kilocam.ask.grammar.cited_event import read_event_question, read_neighbour, read_open_question
 from kilocam.ask.grammar.clauses import QuestionContext, read_clause
 from kilocam.ask.grammar.comparisons import read_comparison
-from kilocam.ask.grammar.conditions import (
-    cut_breakdown,
-    read_absence,
-    read_asked_quantities,
-    read_hits,
-    read_sequence,
-)
-from kilocam.ask.grammar.follow_ups import read_event_question, read_neighbour, read_open_question
+from kilocam.ask.grammar.conditions import read_absence, read_hits
 from kilocam.ask.grammar.idioms import remove_politeness, remove_request
+from kilocam.ask.grammar.quantities import read_asked_quantities
 from kilocam.ask.grammar.recognition.sentences import read_recognised
 from kilocam.ask.grammar.refusals import (
     NO_COMPARISON,
@@ -32,6 +28,7 @@ from kilocam.ask.grammar.refusals import (
     refuse_words,
 )
 from kilocam.ask.grammar.remainder import apply_remainder
+from kilocam.ask.grammar.sequences import read_sequence
 from kilocam.ask.imported_scope import name_film
 from kilocam.ask.plan import NO_CONDITION, Intent, QuestionPlan
 from kilocam.ask.reads.types import NO_SETUP, RecognitionSetup, list_films

@@ -2,7 +2,7 @@
 
 import asyncio
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 
@@ -10,13 +10,11 @@ from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.grammar.absences import without_negation
 from kilocam.ask.grammar.alerts import is_alert_request
 from kilocam.ask.grammar.clauses import QuestionContext
-from kilocam.ask.grammar.intents import named_intent
 from kilocam.ask.grammar.recognition.plans import settle_plan
-from kilocam.ask.grammar.recognition.sentences import with_sound_words
+from kilocam.ask.grammar.recognition.sounds import with_sound_words
 from kilocam.ask.grammar.refusals import refusal
 from kilocam.ask.grammar.remainder import QUOTED
 from kilocam.ask.grammar.schedules.reader import SeparateTimes, UnreadTime, read_schedule
-from kilocam.ask.grammar.times import HABIT
 from kilocam.ask.plan import (
     EXAMPLES,
     MAX_REMAINDER_WORDS,
@@ -25,26 +23,25 @@ from kilocam.ask.plan import (
     QuestionPlan,
     UnclearQuestion,
     UnknownCameraQuestion,
-    group_labels,
 )
 from kilocam.ask.plate_questions import resolve_plates
 from kilocam.ask.public_plan import Plan, from_public
-from kilocam.ask.question_language import TranslatedQuestion
 from kilocam.ask.question_parser import MAX_LENGTH
-from kilocam.ask.reading.mentions import find_mentions, find_time_words
+from kilocam.ask.reading.mentions import find_mentions
 from kilocam.ask.reading.rewording import RewordingModel, UnusableRewording, check_support
 from kilocam.ask.reading.sentence_parser import SentenceParser
 from kilocam.ask.reading.small_talk import Message, complete_request, split_message
-from kilocam.ask.reading.unknown_words import has_applied_all, has_doubtful_subject
-from kilocam.ask.text_format import format_camera, format_period, join_parts, join_words
+from kilocam.ask.reading.suggestions import describe_reading, list_choices, list_near_questions
+from kilocam.ask.reading.unread_words import has_applied_all, has_doubtful_subject
+from kilocam.ask.text_format import join_parts
 from kilocam.ask.types import Question, Step, Suggestion
-from kilocam.ask.wording.event_text import describe_classes, describe_place, name_class, quote
+from kilocam.ask.wording.event_text import quote
 from kilocam.core.languages import ENGLISH, language_codes, translatable, translate
 from kilocam.core.llm import LlmError
 from kilocam.core.units import DAY_US
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.kinds.model_states import LANGUAGE_MODEL
-from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES, labels_of
+from kilocam.events.search.lexicon import TEXT_AND_AUDIO_CLASSES
 from kilocam.events.search.query_parser import (
     SearchQuery,
     normalise_characters,
@@ -173,11 +170,11 @@ class QuestionReader:
                 text = (
                     f"{translate('I cannot tell which camera shows {place}.', place=name)} {text}"
                 )
-            return text, _list_choices(error, self._corrected, sentence)
+            return text, list_choices(error, self._corrected, sentence)
         may_help = not (self._has_tools or self.is_request or isinstance(error, ImpossibleQuestion))
         more = translate("A connected language model understands free questions, in any language.")
         text = join_parts(text if text[-1] in ".?'" else f"{text}.", self.note or more * may_help)
-        near = _list_near_questions(sentence, self._parser.context, is_alert=self.is_request)
+        near = list_near_questions(sentence, self._parser.context, is_alert=self.is_request)
         has_sentence = 0 < len(self._typed) <= MAX_LENGTH
         for question in await asyncio.to_thread(lambda: list(near)) if has_sentence else ():
             with suppress(InvalidEventRequest):
@@ -245,7 +242,7 @@ class QuestionReader:
 
     def _note_reading(self, plan: QuestionPlan, english: str) -> QuestionPlan:
         self.read_as = (
-            english if self.language == ENGLISH else _describe_reading(plan, self._finder.now_us)
+            english if self.language == ENGLISH else describe_reading(plan, self._finder.now_us)
         )
         return plan
 
@@ -327,49 +324,3 @@ def _cause(error: Exception) -> str:
             return str(error)
         case _:
             return "the grammar cannot read its sentence"
-
-
-def _list_choices(
-    error: UnclearQuestion, typed: str, sentence: TranslatedQuestion
-) -> list[Suggestion]:
-    """The question with each choice in place of its unclear words."""
-    unclear = re.escape(sentence.typed_for(error.typed))
-    found = re.search(rf"(?<!\w){unclear}(?!\w)", typed, re.IGNORECASE) if unclear else None
-    suggestions = []
-    for choice in error.choices:
-        question = f"{typed.rstrip('?.! ')} {translate('at {cameras}', cameras=choice)}"
-        if found:
-            question = typed[: found.start()] + choice + typed[found.end() :]
-        suggestions.append(Suggestion(label=choice, question=question))
-    return suggestions
-
-
-def _list_near_questions(
-    sentence: TranslatedQuestion, context: QuestionContext, *, is_alert: bool
-) -> Iterator[str]:
-    """Plain questions with the first class, the cameras and the time of a sentence, or fewer."""
-    found = find_mentions(sentence.english, context)
-    named = (*map(labels_of, found.words), tuple(found.labels))
-    labels = next((e for e in named if e and TEXT_AND_AUDIO_CLASSES.isdisjoint(e)), ())
-    things = name_class(group_labels(labels or ("person",))[0], 2)
-    cameras = join_words([format_camera(each) for each in sorted(found.cameras)[:3]], "or")
-    where = cameras and translate("at {cameras}", cameras=cameras)
-    is_english = sentence.language == ENGLISH
-    when = find_time_words(sentence.english, context) if is_english else sentence.typed_time
-    when = "" if when in ("yet", "already") or HABIT.search(when) else when
-    if is_alert:
-        start, times = translate("Notify me of {things}", things=things), [""]
-    elif not labels:
-        start, times = translate("What happened"), [when or translate("today"), translate("today")]
-    elif named_intent(sentence.english.lower()) is Intent.COUNT:
-        start, times = translate("Number of {things}", things=things), [when, ""]
-    else:
-        start, times = translate("Show me {things}", things=things), [when, ""]
-    for time in dict.fromkeys(times):
-        yield join_parts(start, where, time)
-
-
-def _describe_reading(plan: QuestionPlan, now_us: int) -> str:
-    """The classes, places and time of a plan, where its sentence exists only in English."""
-    when = "" if plan.from_us is None else format_period(plan.from_us, plan.to_us or now_us, now_us)
-    return join_parts(describe_classes(plan), describe_place(plan).strip(), when)

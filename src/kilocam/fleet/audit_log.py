@@ -24,7 +24,8 @@ from kilocam.fleet.audit_spool import AuditSpool, take_file
 from kilocam.fleet.camera_rows import load_camera_names
 from kilocam.fleet.errors import FleetError, FleetNotFound, InvalidFleetRequest
 from kilocam.fleet.event_sourcing import tenant_transaction
-from kilocam.fleet.types import ListPage, check_limit, make_page
+from kilocam.fleet.pagination import check_limit, make_page
+from kilocam.fleet.types import ListPage
 
 _SQL = load_queries("kilocam.fleet")
 _log = logging.getLogger(__name__)

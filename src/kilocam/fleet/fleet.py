@@ -39,6 +39,7 @@ from kilocam.fleet.event_sourcing import (
 )
 from kilocam.fleet.keys.address_cipher import AddressCipher
 from kilocam.fleet.keys.keyring import Keyring
+from kilocam.fleet.pagination import check_limit, make_page, read_all_pages
 from kilocam.fleet.removed_cameras import RemovedCamera, RemovedCameraId, choose_camera_id
 from kilocam.fleet.rules import CameraRuleStore
 from kilocam.fleet.tokens import TokenStore
@@ -50,9 +51,6 @@ from kilocam.fleet.types import (
     CameraInput,
     ListPage,
     Tenant,
-    check_limit,
-    make_page,
-    read_all_pages,
 )
 
 _SQL = load_queries("kilocam.fleet")

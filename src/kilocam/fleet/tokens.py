@@ -48,7 +48,8 @@ from kilocam.fleet.event_sourcing import (
     map_fleet_errors,
     tenant_transaction,
 )
-from kilocam.fleet.types import ListPage, NewToken, Role, Token, check_limit, make_page
+from kilocam.fleet.pagination import check_limit, make_page
+from kilocam.fleet.types import ListPage, NewToken, Role, Token
 
 _SQL = load_queries("kilocam.fleet")
 _log = logging.getLogger(__name__)

@@ -1,6 +1,6 @@
 """Types of the fleet. Times are microseconds since 1970 UTC."""
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from enum import Enum, StrEnum
 from typing import Any
@@ -8,10 +8,9 @@ from typing import Any
 from kilocam.core import CameraKey
 from kilocam.core.database import SYSTEM
 from kilocam.core.types.camera_options import DEFAULT_OPTIONS, CameraOptions, Transport
-from kilocam.fleet.errors import Forbidden, InvalidFleetRequest
+from kilocam.fleet.errors import Forbidden
 
 DEFAULT_TENANT = "default"
-_MAX_LIMIT = 500
 
 
 class Unset(Enum):
@@ -240,33 +239,3 @@ class FleetEvent:
     """JSON: the new state, with encrypted addresses and hashed tokens."""
     actor: str
     at_us: int
-
-
-def check_limit(limit: int) -> int:
-    """Return `limit` if it is valid.
-
-    Raises:
-        InvalidFleetRequest: it is not 1 to 500.
-    """
-    if not 1 <= limit <= _MAX_LIMIT:
-        raise InvalidFleetRequest(f"limit {limit} is not valid: ask for 1 to {_MAX_LIMIT}")
-    return limit
-
-
-def make_page[Item](
-    items: Sequence[Item], limit: int, cursor_of: Callable[[Item], str]
-) -> ListPage[Item]:
-    """The page of `items`, which has one item more than `limit` if another page follows."""
-    more = len(items) > limit
-    shown = tuple(items[:limit])
-    return ListPage(items=shown, next_cursor=cursor_of(shown[-1]) if more else None)
-
-
-async def read_all_pages[Item](read: Callable[..., Awaitable[ListPage[Item]]]) -> list[Item]:
-    """The items of all pages; `read` takes `cursor` and `limit`."""
-    page = await read(cursor=None, limit=500)
-    items = list(page.items)
-    while page.next_cursor is not None:
-        page = await read(cursor=page.next_cursor, limit=500)
-        items += page.items
-    return items

@@ -26,7 +26,8 @@ from kilocam.fleet.site_cameras import find_last_added_camera, load_switches
 from kilocam.recording.log import Archive, coverage_records
 from kilocam.sites.central_client import CentralClient
 from kilocam.sites.event_deliveries import Residency
-from kilocam.sites.late_reports import FilledGapReporter, ImportReporter
+from kilocam.sites.gap_reports import FilledGapReporter
+from kilocam.sites.import_reports import ImportReporter
 from kilocam.sites.uplink import FootageUpload, ReadRecords
 
 REPORT_S, ACCOUNT_S = 5.0, 60.0

@@ -9,7 +9,7 @@ import logging
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Self
-from uuid import uuid4
+from uuid import UUID, uuid4
 
 from kilocam.alerts.outputs.errors import OutputRefused
 from kilocam.alerts.outputs.interfaces import OutgoingEvent
@@ -88,6 +88,15 @@ class FootageUpload:
         with self._file.open("rb") as source:
             source.seek(self.have)
             return self._key.apply(source.read(length), self.have)
+
+
+async def upload_records(
+    central: CentralClient, file: Path, name: UUID, records: Iterable[bytes]
+) -> None:
+    """Write `records` to `file` and upload it under `name`; raises as `FootageUpload`."""
+    upload = FootageUpload(file, str(name))
+    await asyncio.to_thread(upload.write, records)
+    await upload.send(central)
 
 
 class _CentralOutput:

@@ -36,7 +36,8 @@ from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.fleet import Fleet, FleetUnavailable, Keyring, KeyUse, Principal, Role
 from kilocam.fleet.access.rate_limit import RateLimit
 from kilocam.fleet.accounts import UserDirectory
-from kilocam.fleet.accounts.sessions import Revocations, SessionManager
+from kilocam.fleet.accounts.revocations import Revocations
+from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.recording.log import Archive
 from kilocam.recording.playback import MediaUrlKeys, Playback
 

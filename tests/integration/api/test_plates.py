@@ -13,7 +13,7 @@ from kilocam.alerts.outputs.interfaces import BEGINNING
 from kilocam.alerts.outputs.sources import EventChangeSource
 from kilocam.core import format_time
 from kilocam.events import EnrichmentStore, WindowWriter
-from kilocam.fleet.tenant_choices import PrivacySwitches
+from kilocam.fleet.privacy import PrivacySwitches
 
 pytestmark = pytest.mark.asyncio
 

@@ -22,7 +22,7 @@ from tests.fakes.whole_api import ok
 from tests.integration.alerts.notifications import test_digest_mailer as mail
 
 from kilocam.alerts.notifications.digest_mailer import DigestMailer
-from kilocam.ask.reads.local_reads import ReadPurpose
+from kilocam.ask.reads.caller_reads import ReadPurpose
 from kilocam.core import format_time
 from kilocam.events.kinds.analysis_results import EmbeddingOutcome
 from kilocam.events.reports.digest.daily_digest import DigestService

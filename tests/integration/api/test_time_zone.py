@@ -9,7 +9,7 @@ from tests.integration.alerts.notifications.test_service import inbox, put_rule
 
 from kilocam.core import parse_time
 from kilocam.fleet.accounts import UserDirectory
-from kilocam.fleet.tenant_choices import ChosenTimeZone, drop_provisional_zone
+from kilocam.fleet.time_zone import ChosenTimeZone, drop_provisional_zone
 
 pytestmark = pytest.mark.asyncio
 TOKYO = ZoneInfo("Asia/Tokyo")

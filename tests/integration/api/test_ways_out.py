@@ -37,7 +37,8 @@ from tests.integration.api.test_plates import put_rule
 from kilocam.alerts.notifications.digest_mailer import DigestMailer
 from kilocam.alerts.outputs.interfaces import BEGINNING
 from kilocam.alerts.outputs.sources import EventChangeSource
-from kilocam.cameras.restream.access import RestreamAccess, StreamAddress
+from kilocam.cameras.restream.access import RestreamAccess
+from kilocam.cameras.restream.addresses import StreamAddress
 from kilocam.core import DAY_US, HOUR_US, format_time
 from kilocam.core.background import in_background
 from kilocam.core.settings import StreamSettings

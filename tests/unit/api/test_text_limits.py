@@ -8,15 +8,15 @@ import pytest
 from tests.released.surface import flatten
 from tools.api_description import describe_api
 
-from kilocam.api.input_checks import (
+from kilocam.api.input_checks import parse_input
+from kilocam.api.mcp_tools import _tool
+from kilocam.api.openapi import openapi_document
+from kilocam.api.text_limits import (
     MAX_LONG_TEXT_LENGTH,
     MAX_TEXT_LENGTH,
     add_text_limits,
     check_text_lengths,
-    parse_input,
 )
-from kilocam.api.mcp_tools import _tool
-from kilocam.api.openapi import openapi_document
 from kilocam.fleet.access import Problem
 from kilocam.fleet.camera_logins import mark_login
 

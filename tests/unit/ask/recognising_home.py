@@ -6,8 +6,8 @@ from tests.unit.ask.test_answer_kinds import House, at
 from tests.unit.ask.test_service import NOW
 
 from kilocam.alerts.abilities import CameraAbility
+from kilocam.ask.countable_events import countable_events
 from kilocam.ask.reads.types import RecognitionSetup
-from kilocam.ask.reliable_events import countable_events
 from kilocam.events.kinds.state_boxes import BoxState, PresentState, StateBox
 from kilocam.fleet.names.known_names import KnownNames, KnownPeople
 

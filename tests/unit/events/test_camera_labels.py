@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from kilocam.ask.reliable_events import countable_events
+from kilocam.ask.countable_events import countable_events
 from kilocam.events import stored_labels
 from kilocam.events.kinds.reported_events import EventSource
 

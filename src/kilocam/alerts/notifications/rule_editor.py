@@ -10,14 +10,10 @@ from pydantic import Field
 from kilocam.alerts.condition import Condition
 from kilocam.alerts.notifications.absences import AbsenceWatcher
 from kilocam.alerts.notifications.apprise_services import check_service_url
-from kilocam.alerts.notifications.condition_targets import (
-    ConditionTargets,
-    Obstacle,
-    RuleTargets,
-    check_places,
-)
+from kilocam.alerts.notifications.condition_targets import ConditionTargets, check_places
 from kilocam.alerts.notifications.inbox import Notification
 from kilocam.alerts.notifications.rule_actions import ActionChanges, RuleActions
+from kilocam.alerts.notifications.rule_targets import Obstacle, RuleTargets
 from kilocam.alerts.notifications.rules import NotificationRule, Presence, RuleConditions
 from kilocam.alerts.notifications.service import NotificationService
 from kilocam.alerts.notifications.stored_rules import owns_search

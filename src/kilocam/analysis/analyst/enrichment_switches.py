@@ -7,7 +7,7 @@ from kilocam.core.database import TenantDatabase
 from kilocam.core.types.camera_rules import Redactions
 from kilocam.core.types.object_classes import SPEECH, TEXT
 from kilocam.fleet import CameraRuleStore, DocumentStore, FleetNotFound
-from kilocam.fleet.tenant_choices import load_privacy_switches
+from kilocam.fleet.privacy import load_privacy_switches
 from kilocam.fleet.watched_cameras import load_enrichment_switches
 
 _FRESH_US = 3_000_000

@@ -27,7 +27,7 @@ from kilocam.core.database import NoPartition, Row, TenantDatabase
 from kilocam.core.operations import Finished, NextStep, OperationRefused, OperationRun
 from kilocam.events import OBJECT_LABELS, DisabledClassLog, enabled_labels
 from kilocam.events.backfill.disabled_classes import SPAN_US
-from kilocam.events.backfill.requests import MAX_WAIT_US
+from kilocam.events.backfill.missing_windows import MAX_WAIT_US
 from kilocam.events.backfill.skipped_windows import load_objects, load_windows, save_late_results
 from kilocam.events.kinds.analysis_results import ResultDeferred
 from kilocam.events.kinds.stored_analysis import ChangedWindow, StoredAnalysis, StoredEvent

@@ -20,7 +20,8 @@ from kilocam.recording.playback import (
     NoSuchSegment,
     verify_media_url,
 )
-from kilocam.sites.forwarding.site_calls import SAFE_HEADERS, SiteCalls, SiteRequest
+from kilocam.sites.forwarding.site_answers import SAFE_HEADERS
+from kilocam.sites.forwarding.site_calls import SiteCalls, SiteRequest
 
 _MAX_SEGMENT_BYTES = 256 << 20
 _HEADERS = SAFE_HEADERS | {"Cache-Control": "private, max-age=300"}

@@ -21,7 +21,7 @@ from kilocam.core.settings import EdgeSettings
 from kilocam.events.visibility.audience import for_outside
 from kilocam.fleet.access import Problem
 from kilocam.fleet.access.added_masks import adding_masks
-from kilocam.fleet.tenant_choices import switching_off
+from kilocam.fleet.privacy import switching_off
 from kilocam.sites.calls.admission import CALLER_HEADER, CentralCaller, check_path
 from kilocam.sites.tunnel import MAX_STREAMS
 

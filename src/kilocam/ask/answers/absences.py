@@ -24,7 +24,8 @@ from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion, is_prese
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.text_format import format_length, join_parts
 from kilocam.ask.types import Reply
-from kilocam.ask.wording.event_text import describe_event, describe_scope, describe_subject
+from kilocam.ask.wording.event_text import describe_event, describe_subject
+from kilocam.ask.wording.match_text import describe_scope
 from kilocam.core import SECOND_US, GapCause, Span
 from kilocam.core.languages import translate
 from kilocam.core.types.object_classes import UNKNOWN

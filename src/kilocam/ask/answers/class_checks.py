@@ -15,14 +15,15 @@ from kilocam.ask.answers.pictures import (
     describe_model,
 )
 from kilocam.ask.answers.unknown_things import add_unknown_things
+from kilocam.ask.doubtful_classes import is_doubtful, is_lookalike, lookalike_labels
 from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import Intent, QuestionPlan, is_present
 from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
-from kilocam.ask.reliable_events import is_doubtful, is_lookalike, lookalike_labels
 from kilocam.ask.text_format import join_parts
 from kilocam.ask.types import Reply
 from kilocam.ask.wording.answer_text import format_answer
-from kilocam.ask.wording.event_text import describe_matches, list_events
+from kilocam.ask.wording.event_text import list_events
+from kilocam.ask.wording.match_text import describe_matches
 from kilocam.core.languages import translate
 from kilocam.core.types.object_classes import UNKNOWN
 from kilocam.events.kinds.model_states import VISION_MODEL

@@ -28,7 +28,8 @@ from kilocam.ask.text_format import (
 )
 from kilocam.ask.types import Reply
 from kilocam.ask.wording.answer_text import format_answer
-from kilocam.ask.wording.event_text import describe_matches, describe_scope, describe_subject
+from kilocam.ask.wording.event_text import describe_subject
+from kilocam.ask.wording.match_text import describe_matches, describe_scope
 from kilocam.core import DAY_US, HOUR_US, SECOND_US, Span
 from kilocam.core.languages import capitalise, translate
 from kilocam.events.search.clock_times import local_time_us

@@ -10,7 +10,7 @@ from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.plan import QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.text_format import join_parts
-from kilocam.ask.wording.event_text import describe_matches, describe_shares
+from kilocam.ask.wording.match_text import describe_matches, describe_shares
 from kilocam.core.languages import capitalise, translate
 from kilocam.core.types.object_classes import CAMERA_GROUPS, KIND_OF, TEXT
 from kilocam.events.kinds.event_attributes import STATE

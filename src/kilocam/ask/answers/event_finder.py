@@ -11,6 +11,7 @@ from functools import partial
 from kilocam.ask.aliases import Aliases
 from kilocam.ask.answers.condition_checks import ConditionChecks
 from kilocam.ask.caller_data import CallerData
+from kilocam.ask.countable_events import without_heard_twice
 from kilocam.ask.coverage import (
     AUDIO_CLASSES,
     LIVE_LAG_US,
@@ -29,7 +30,6 @@ from kilocam.ask.imported_scope import ImportedScope
 from kilocam.ask.plan import STILL_EXTRA_US, Intent, QuestionPlan
 from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
 from kilocam.ask.reads.types import NO_SETUP, CameraState, RecognitionSetup, list_films
-from kilocam.ask.reliable_events import without_heard_twice
 from kilocam.ask.text_format import format_period
 from kilocam.ask.types import CameraCoverage, Reply, ReportStep, Step
 from kilocam.ask.wording.event_text import describe_place

@@ -17,7 +17,8 @@ from kilocam.ask.text_format import (
 )
 from kilocam.ask.types import Reply
 from kilocam.ask.wording.answer_text import format_answer
-from kilocam.ask.wording.event_text import at_camera, describe_subject, describe_word_limits
+from kilocam.ask.wording.event_text import at_camera, describe_subject
+from kilocam.ask.wording.match_text import describe_word_limits
 from kilocam.core import SECOND_US, Span, merge_spans
 from kilocam.core.languages import translatable, translate, translate_count
 from kilocam.events.types import Event

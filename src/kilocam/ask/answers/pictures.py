@@ -16,7 +16,8 @@ from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
 from kilocam.ask.text_format import format_camera, format_clock, join_parts, join_words
 from kilocam.ask.types import BUILT_IN, CurrentPicture, Reply, Step
 from kilocam.ask.wording.answer_text import count_present, format_answer
-from kilocam.ask.wording.event_text import describe_event, describe_matches, list_events
+from kilocam.ask.wording.event_text import describe_event, list_events
+from kilocam.ask.wording.match_text import describe_matches
 from kilocam.core.languages import translate, translate_count
 from kilocam.events.kinds.model_states import VISION_MODEL
 from kilocam.events.search.lexicon import CYCLIST

@@ -10,7 +10,8 @@ from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.text_format import format_camera, format_day_and_time, join_parts
 from kilocam.ask.types import SummaryLine
-from kilocam.ask.wording.event_text import describe_object, describe_scope
+from kilocam.ask.wording.event_text import describe_object
+from kilocam.ask.wording.match_text import describe_scope
 from kilocam.core.languages import translate
 from kilocam.core.types.object_classes import TEXT
 from kilocam.core.units import SECOND_US

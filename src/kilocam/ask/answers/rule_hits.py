@@ -11,23 +11,16 @@ from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.occasions import answer_nothing, divided_reply
 from kilocam.ask.caller_data import CallerData, ToolRefused
 from kilocam.ask.coverage import MAX_CAMERAS
+from kilocam.ask.doubtful_classes import is_doubtful
 from kilocam.ask.grammar.remainder import remove_words
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.reads.types import CameraRule
-from kilocam.ask.reliable_events import is_doubtful
-from kilocam.ask.text_format import (
-    join_first,
-    join_words,
-)
+from kilocam.ask.text_format import join_first, join_words
 from kilocam.ask.types import Reply
-from kilocam.ask.wording.event_text import at_camera, describe_scope, describe_subject, quote
-from kilocam.core.languages import (
-    translatable,
-    translate,
-    translate_count,
-    translate_term,
-)
+from kilocam.ask.wording.event_text import at_camera, describe_subject, quote
+from kilocam.ask.wording.match_text import describe_scope
+from kilocam.core.languages import translatable, translate, translate_count, translate_term
 from kilocam.core.types.camera_rules import KINDS_WITHOUT_HITS
 from kilocam.events.rules.hits import HitCount
 from kilocam.events.rules.track_rules import RuleHit

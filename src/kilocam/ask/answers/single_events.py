@@ -8,10 +8,10 @@ from kilocam.ask.answers.actions import translate_caption
 from kilocam.ask.answers.event_finder import EventFinder
 from kilocam.ask.answers.pictures import check_pictures, describe_verdict
 from kilocam.ask.caller_data import ToolRefused
+from kilocam.ask.doubtful_classes import is_doubtful
 from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion, is_present
 from kilocam.ask.plan_result import MAX_CITATIONS
-from kilocam.ask.reliable_events import is_doubtful
 from kilocam.ask.text_format import (
     format_clock,
     format_length,

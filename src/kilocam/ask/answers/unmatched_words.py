@@ -10,7 +10,7 @@ from contextlib import suppress
 
 from kilocam.ask.caller_data import CallerData, ToolRefused
 from kilocam.ask.grammar.clauses import Clause
-from kilocam.ask.grammar.conditions import read_quantities
+from kilocam.ask.grammar.quantities import read_quantities
 from kilocam.ask.grammar.remainder import QUOTED
 from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import Intent, QuestionPlan, UnusableAlert
@@ -19,11 +19,11 @@ from kilocam.ask.text_format import format_clock, join_parts, join_words
 from kilocam.ask.wording.event_text import (
     at_camera,
     describe_classes,
-    describe_matches,
     quote,
     quote_description,
     quote_words,
 )
+from kilocam.ask.wording.match_text import describe_matches
 from kilocam.core.languages import ENGLISH, current_language, name_colours, translate
 from kilocam.events.search.lexicon import CYCLIST
 from kilocam.events.search.near_speech import describe_said_words

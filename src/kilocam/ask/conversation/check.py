@@ -15,7 +15,7 @@ from kilocam.ask.text_format import format_camera
 from kilocam.ask.tools.evidence import Evidence, Facts
 from kilocam.core.names import fold_name
 from kilocam.events.search import lexicon
-from kilocam.events.search.named_cameras import is_place
+from kilocam.events.search.place_words import is_place
 
 MAX_ANSWER_LENGTH = 4000
 _HANDLES = re.compile(

@@ -6,17 +6,14 @@ from dataclasses import replace
 from kilocam.alerts.condition import ANY_PLATE
 from kilocam.alerts.request_words import alert_condition, asks_for_alert
 from kilocam.ask.grammar.absences import add_absence, without_negation
-from kilocam.ask.grammar.clauses import Clause, QuestionContext, read_clause, unknown_camera_error
-from kilocam.ask.grammar.conditions import read_quantities
+from kilocam.ask.grammar.clauses import Clause, QuestionContext, read_clause
 from kilocam.ask.grammar.drawn_rules import add_rules, find_rule_mention
-from kilocam.ask.grammar.follow_ups import (
-    previous_plan,
-    read_fragment,
-    remove_marker,
-)
+from kilocam.ask.grammar.follow_ups import previous_plan, read_fragment, remove_marker
 from kilocam.ask.grammar.idioms import compile_replacements, remove_politeness, replace_all
 from kilocam.ask.grammar.intents import named_intent, read_things
 from kilocam.ask.grammar.merging import merge_parts, merge_subject
+from kilocam.ask.grammar.places import unknown_camera_error
+from kilocam.ask.grammar.quantities import read_quantities
 from kilocam.ask.grammar.recognition.sentences import read_recognised
 from kilocam.ask.grammar.refusals import NO_LIST, NO_SEQUENCE, ONE_AT_A_TIME, refusal
 from kilocam.ask.grammar.remainder import QUOTED, apply_remainder
@@ -24,7 +21,7 @@ from kilocam.ask.plan import FOOTAGE_INTENTS, NO_CONDITION, Intent, QuestionPlan
 from kilocam.core.languages import translatable, translate
 from kilocam.core.types.object_classes import TEXT
 from kilocam.events.search.lexicon import DELIVERED_THINGS, WILD_ANIMALS, labels_of, singular
-from kilocam.events.search.named_cameras import is_place
+from kilocam.events.search.place_words import is_place
 from kilocam.events.search.plate_mentions import names_plates
 
 _TELL = r"(?:tell|notify|alert|warn|ping|text|message|let) (?:me|us)\b"

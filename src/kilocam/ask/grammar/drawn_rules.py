@@ -10,7 +10,7 @@ from kilocam.ask.plan import QuestionPlan, UnusableAlert
 from kilocam.ask.text_format import join_first
 from kilocam.core.languages import translate, translate_term
 from kilocam.events.search.lexicon import LINKS
-from kilocam.events.search.named_cameras import is_place
+from kilocam.events.search.place_words import is_place
 from kilocam.events.search.query_parser import is_common, stored_labels
 from kilocam.fleet.rules import CameraZone
 

@@ -8,12 +8,11 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
+from kilocam.ask.grammar.description import describe, split_unseen
 from kilocam.ask.grammar.noun_phrases import (
-    describe,
     find_subjects,
     is_verb,
     split_phrases,
-    split_unseen,
     split_words,
     trim_links,
 )

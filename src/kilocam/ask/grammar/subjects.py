@@ -4,21 +4,10 @@ import re
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kilocam.ask.grammar.noun_phrases import (
-    find_subjects,
-    split_phrases,
-    split_words,
-    trim_links,
-)
+from kilocam.ask.grammar.noun_phrases import find_subjects, split_phrases, split_words, trim_links
 from kilocam.ask.grammar.refusals import NO_NUMBER, NO_RELATION, refusal
 from kilocam.ask.grammar.remainder import HEARD_MARK, TOPIC_MARK, apply_remainder
-from kilocam.ask.plan import (
-    TEXT_CLASSES,
-    ImpossibleQuestion,
-    Intent,
-    QuestionPlan,
-    group_labels,
-)
+from kilocam.ask.plan import TEXT_CLASSES, ImpossibleQuestion, Intent, QuestionPlan, group_labels
 from kilocam.core.languages import translatable
 from kilocam.events.search import lexicon
 from kilocam.events.search.lexicon import (
@@ -33,7 +22,8 @@ from kilocam.events.search.lexicon import (
     labels_of,
     singular,
 )
-from kilocam.events.search.named_cameras import CAMERA_MARK, is_place
+from kilocam.events.search.named_cameras import CAMERA_MARK
+from kilocam.events.search.place_words import is_place
 from kilocam.events.search.query_parser import parse_query, topic_words
 from kilocam.events.search.time_parser import NUMBERS
 from kilocam.events.search.vocabulary import (

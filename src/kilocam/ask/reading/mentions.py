@@ -5,13 +5,14 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
-from kilocam.ask.grammar.clauses import QuestionContext, find_places
+from kilocam.ask.grammar.clauses import QuestionContext
 from kilocam.ask.grammar.dates import write_times
 from kilocam.ask.grammar.idioms import remove_politeness, replace_idioms
 from kilocam.ask.grammar.noun_phrases import split_words
+from kilocam.ask.grammar.places import find_places
 from kilocam.ask.grammar.times import read_times
 from kilocam.ask.plan import Intent, QuestionPlan
-from kilocam.ask.reading.spelling import TIME_WORDS
+from kilocam.ask.reading.word_lists import TIME_WORDS
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.search.lexicon import labels_of
 from kilocam.events.search.query_parser import correct_spelling, extract_zones

@@ -17,13 +17,13 @@ from kilocam.ask.grammar.remainder import QUOTED
 from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.ask.question_parser import EVENT_ID, parse_question
 from kilocam.ask.reading.mentions import Mentions, find_mentions
-from kilocam.ask.reading.spelling import TIME_WORDS
-from kilocam.ask.reading.unknown_words import has_doubtful_subject
+from kilocam.ask.reading.unread_words import has_doubtful_subject
+from kilocam.ask.reading.word_lists import TIME_WORDS
 from kilocam.core.llm import TextPrompt
 from kilocam.core.llm.rewording import KNOWN_QUESTION, REWORDING
 from kilocam.events.errors import EventsError, InvalidEventRequest
 from kilocam.events.search import lexicon
-from kilocam.events.search.named_cameras import is_place
+from kilocam.events.search.place_words import is_place
 from kilocam.events.search.vocabulary import COLOURS, SOUND_WORDS, word_set
 
 _CHARACTERS_PER_TOKEN = 3

@@ -9,22 +9,24 @@ from functools import cache, partial
 
 from kilocam.ask.caller_data import CallerData
 from kilocam.ask.grammar.alerts import is_alert_request
-from kilocam.ask.grammar.clauses import QuestionContext, find_unknown_place, unknown_camera_error
+from kilocam.ask.grammar.clauses import QuestionContext
 from kilocam.ask.grammar.conditions import may_name_rule
-from kilocam.ask.grammar.recognition.states import list_spellings, state_names
+from kilocam.ask.grammar.places import find_unknown_place, unknown_camera_error
+from kilocam.ask.grammar.recognition.box_names import list_spellings, state_names
 from kilocam.ask.grammar.refusals import NO_COMPARISON, NO_RELATION, UNREAD_WORDS, refusal
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plate_questions import plan_for_plates, resolve_plates
 from kilocam.ask.question_language import TranslatedQuestion, translate_question
 from kilocam.ask.question_parser import MAX_LENGTH, parse_question
-from kilocam.ask.reading.spelling import USUAL, correct_typos, is_known, is_word
-from kilocam.ask.reading.unknown_words import (
+from kilocam.ask.reading.person_names import (
     find_enrolled_names,
     find_person_name,
-    find_unread_words,
     read_bare_word,
     replace_names,
 )
+from kilocam.ask.reading.spelling import correct_typos
+from kilocam.ask.reading.unread_words import find_unread_words
+from kilocam.ask.reading.word_lists import USUAL, is_known, is_word
 from kilocam.ask.wording.event_text import quote_all
 from kilocam.core.ids import EventSource
 from kilocam.core.languages import ENGLISH, language_codes, translate, use_language

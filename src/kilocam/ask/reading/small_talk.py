@@ -17,9 +17,9 @@ from kilocam.ask.grammar.refusals import is_command
 from kilocam.ask.grammar.subjects import is_content
 from kilocam.ask.plan import Intent
 from kilocam.ask.reading.mentions import Mentions, find_mentions, find_time_words
-from kilocam.ask.reading.spelling import TIME_WORDS, is_known
+from kilocam.ask.reading.word_lists import TIME_WORDS, is_known
 from kilocam.events.search import lexicon
-from kilocam.events.search.named_cameras import is_place
+from kilocam.events.search.place_words import is_place
 from kilocam.events.search.vocabulary import COLOURS, SOUND_WORDS
 
 _MAX_CLAUSES = 8

@@ -1,5 +1,5 @@
 """What one caller reads of events, footage and pictures, for searches, answers and reports.
 
-Start reading at: `CallerReads` in `local_reads.py`.
+Start reading at: `CallerReads` in `caller_reads.py`, then `local_reads.py`.
 `sites.regions` has the second implementation.
 """

@@ -27,7 +27,8 @@ from kilocam.ask.tools.filters import (
     make_chips,
     make_plan,
 )
-from kilocam.ask.wording.event_text import describe_matches, name_class
+from kilocam.ask.wording.event_text import name_class
+from kilocam.ask.wording.match_text import describe_matches
 from kilocam.core import DAY_US, Span
 from kilocam.core.languages import capitalise
 from kilocam.core.types.object_classes import TEXT

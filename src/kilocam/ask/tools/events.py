@@ -27,7 +27,8 @@ from kilocam.ask.tools.filters import (
     read_when,
 )
 from kilocam.ask.types import CurrentPicture
-from kilocam.ask.wording.event_text import describe_event, describe_matches, list_events
+from kilocam.ask.wording.event_text import describe_event, list_events
+from kilocam.ask.wording.match_text import describe_matches
 from kilocam.core import HOUR_US, SECOND_US, Span
 from kilocam.core.languages import capitalise, translate
 from kilocam.core.types.object_classes import KIND_OF

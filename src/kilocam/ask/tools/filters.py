@@ -24,12 +24,8 @@ from kilocam.ask.reads.types import CameraState
 from kilocam.ask.text_format import format_period, format_share
 from kilocam.ask.tools.arguments import Filter
 from kilocam.ask.tools.evidence import Evidence, Facts, WrongCall
-from kilocam.ask.wording.event_text import (
-    describe_place,
-    describe_subject,
-    describe_word_limits,
-    quote,
-)
+from kilocam.ask.wording.event_text import describe_place, describe_subject, quote
+from kilocam.ask.wording.match_text import describe_word_limits
 from kilocam.core import DAY_US, HOUR_US, MINUTE_US, ConfigError, parse_time
 from kilocam.core.languages import translate
 from kilocam.core.names import fold_name

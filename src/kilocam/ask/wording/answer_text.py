@@ -4,10 +4,10 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 
+from kilocam.ask.doubtful_classes import is_doubtful
 from kilocam.ask.headline import Doubt, mark_doubt, mark_verdict
 from kilocam.ask.plan import PRESENT_US, Intent, is_present
 from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
-from kilocam.ask.reliable_events import is_doubtful
 from kilocam.ask.text_format import (
     format_camera,
     format_clock,
@@ -17,21 +17,23 @@ from kilocam.ask.text_format import (
     join_words,
 )
 from kilocam.ask.wording.event_text import (
-    MAX_SHARES,
     add_limits,
     at_camera,
     describe_event,
+    describe_subject,
+    list_events,
+    name_class,
+    quote_event,
+)
+from kilocam.ask.wording.match_text import (
+    MAX_SHARES,
     describe_matches,
     describe_one,
     describe_scope,
     describe_shares,
-    describe_subject,
     describe_word_limits,
     detection_verb,
-    list_events,
     most_first,
-    name_class,
-    quote_event,
     repeat_clause,
     repeat_note,
 )

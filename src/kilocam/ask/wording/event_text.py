@@ -1,16 +1,13 @@
-"""Names classes, places, single events and the matches of a plan in answers.
+"""Names classes, places and single events in answers.
 
 Text from cameras only appears in quotation marks, and is shortened. A plan has the words of a
 question in English; they are quoted in the language of the answer.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Literal
 
-from kilocam.ask.coverage import AUDIO_CLASSES
-from kilocam.ask.headline import Doubt, mark_doubt
 from kilocam.ask.plan import TEXT_CLASSES, Intent, QuestionPlan
-from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.text_format import (
     describe_hours,
     format_camera,
@@ -18,7 +15,6 @@ from kilocam.ask.text_format import (
     format_range,
     format_zones,
     join_first,
-    join_parts,
     join_words,
 )
 from kilocam.core.languages import (
@@ -28,7 +24,6 @@ from kilocam.core.languages import (
     capitalise,
     current_language,
     join_all,
-    translatable,
     translate,
     translate_noun,
     translate_term,
@@ -60,8 +55,6 @@ RECOGNISED_NOUNS = {
     DELIVERED: ("parcel delivery", "parcel deliveries"),
     TAKEN: ("parcel removal", "parcel removals"),
 }  # fmt: skip
-
-MAX_SHARES = 12
 
 
 def quote_all(words: Sequence[str], last: Literal["and", "or"] = "or") -> str:
@@ -235,92 +228,3 @@ def quote_description(description: str) -> str:
 def english_or(english: str, translated: str) -> str:
     """Choose between a text that exists only in English, and one that says less."""
     return english if current_language() == ENGLISH else translated
-
-
-def describe_matches(found: PlanResult, many: int) -> str:
-    """Describe the matches: `2 people at gate today`."""
-    things = describe_subject(found.plan, many)
-    text = translate(
-        "{count} {things}{where}{when}", count=many, things=things, **describe_scope(found)
-    )
-    if found.is_minimum:
-        text = translate("at least {amount}", amount=text)
-    return NounPhrase(text, things.form)
-
-
-def describe_scope(found: PlanResult) -> dict[str, str]:
-    """Return place and time; each begins with a space, or is empty."""
-    return {"where": f" {found.where}".rstrip(), "when": f" {found.when}".rstrip()}
-
-
-def describe_one(found: PlanResult) -> NounPhrase:
-    """Describe one match: `person at gate`."""
-    thing = describe_subject(found.plan, 1)
-    return NounPhrase(join_parts(thing, found.where), thing.form)
-
-
-def detection_verb(found: PlanResult) -> str:
-    """Return how the events were detected: `seen`, `heard` or `read`."""
-    labels = set(found.plan.labels)
-    if labels and labels <= AUDIO_CLASSES:
-        return "heard"
-    return "read" if labels == {"text"} else "seen"
-
-
-def describe_word_limits(plan: QuestionPlan, *, has_matches: bool = True) -> list[str]:
-    """Say which words were only searched in texts, and which were left out."""
-    unseen = (plan.unseen,) if plan.unseen else ()
-    notes = (
-        (plan.motion, translatable("I can't tell how something moved, so I left out {words}.")),
-        (
-            plan.looks,
-            translatable("I can't recognise {words}, only people and their main colours."),
-        ),
-        (plan.body_styles, translatable("I can't recognise {words}.")),
-        (unseen, translatable("One picture cannot show {words}, so I left it out.")),
-    )
-    texts = [translate(note, words=quote_words(words)) for words, note in notes if words]
-    if plan.words and plan.labels != ("sound",):
-        words = quote_all(searched_words(plan))
-        texts.insert(
-            0, translate("I looked for {words} in signs, speech and captions.", words=words)
-        )
-    matters = has_matches and (plan.is_uncertain or plan.description)
-    return [mark_doubt(Doubt.READING, each) for each in texts] if matters else texts
-
-
-def repeat_clause(found: PlanResult) -> str:
-    """Say that one person may count several times; empty for speech and text."""
-    kinds = found.plan.class_names
-    if detection_verb(found) != "seen":
-        return ""
-    if len(kinds) == 1:
-        return translate("one {thing} can count several times", thing=name_class(kinds[0]))
-    return translate("one person or thing can count several times")
-
-
-def repeat_note(found: PlanResult) -> str:
-    """Return `repeat_clause` as a sentence."""
-    clause = repeat_clause(found)
-    return mark_doubt(Doubt.METHOD, f"{capitalise(clause)}.") if clause else ""
-
-
-def describe_shares(classes: Mapping[str, int], cameras: Mapping[str, int]) -> list[str]:
-    """Name the counts by label and by camera's id, if there are several."""
-    parts = []
-    for sentence, counts, name in (
-        (translatable("By class: {counts}."), classes, translate_noun),
-        (translatable("By camera: {counts}."), cameras, format_camera),
-    ):
-        named = sorted(((name(key), many) for key, many in counts.items()), key=most_first)
-        shown = [f"{key} {many}" for key, many in named]
-        if rest := shown[MAX_SHARES:]:
-            shown[MAX_SHARES:] = [translate("{count} others", count=len(rest))]
-        if len(shown) > 1:
-            parts.append(translate(sentence, counts=", ".join(shown)))
-    return parts
-
-
-def most_first(item: tuple[str, int]) -> tuple[int, str]:
-    """Sort key for a name with its count."""
-    return -item[1], item[0]

@@ -17,7 +17,7 @@ from kilocam.cameras.recorders.recorded_cameras import RecordedCameras, SubStrea
 from kilocam.core import CameraKey, SystemClock
 from kilocam.core.background import align_pause
 from kilocam.core.failures import task_failure
-from kilocam.core.files import StatusFile
+from kilocam.core.status_file import StatusFile
 
 _WRITE_EVERY_S = 2.0
 _log = logging.getLogger(__name__)

@@ -8,7 +8,7 @@ from collections.abc import Collection
 from contextlib import suppress
 
 from kilocam.core import now_us
-from kilocam.core.files import StatusFile
+from kilocam.core.status_file import StatusFile
 from kilocam.events.retention.folder_reports import FolderReport, FootageLoss
 from kilocam.events.retention.rule_file import MachineRules
 from kilocam.recording.log import DiskIdentities, FileName

@@ -21,7 +21,7 @@ from kilocam.core import CameraKey, KilocamError, RetryDelay, now_us
 from kilocam.core.background import in_background, start_in_thread
 from kilocam.core.child_process import start_process
 from kilocam.core.failures import TASK_FAILING, LastingFailure
-from kilocam.core.files import StatusFile
+from kilocam.core.status_file import StatusFile
 from kilocam.events.retention.report_builder import (
     StorageReporter,
     ThinningStatus,

@@ -26,7 +26,7 @@ from kilocam.cameras.recorders.window_selector import SILENT_US, WindowSelector
 from kilocam.core import HOUR_US, PARTITIONS, CameraKey, GopRef, GopRefs, group_values, now_us
 from kilocam.core.bus import Bus, BusError, BusUnavailable
 from kilocam.core.failures import task_failure
-from kilocam.core.files import StatusFile
+from kilocam.core.status_file import StatusFile
 from kilocam.core.tracing import begin_window_trace, is_tracing
 from kilocam.recording.log import NO_KEYS, LogPosition, LogWriter, RecordCipher, replay
 

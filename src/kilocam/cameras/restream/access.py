@@ -1,24 +1,13 @@
 """Decides who may read which camera, also while the database does not answer."""
 
 import asyncio
-import re
 from collections.abc import Awaitable, Callable, Coroutine, Hashable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
-from urllib.parse import parse_qsl
 
-from kilocam.core import (
-    HOUR_US,
-    SECOND_US,
-    SITE_SCHEME,
-    CameraKey,
-    ConfigError,
-    SystemClock,
-    check_id,
-    now_us,
-    url_scheme,
-)
+from kilocam.cameras.restream.addresses import StreamAddress
+from kilocam.core import HOUR_US, SECOND_US, SITE_SCHEME, CameraKey, SystemClock, now_us, url_scheme
 from kilocam.core.background import cancel_tasks
 from kilocam.core.cache import Cache
 from kilocam.core.token_bucket import TokenBucket
@@ -44,36 +33,6 @@ _GUESS_US = 10 * SECOND_US
 _DATABASE_S = 1.0
 """After this time the last known tokens and masks count."""
 _MAX_CACHED = 10_000
-_PATH = re.compile(r"/([^/]+)(/sub)?(?:/track[0-9]+)?")
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class StreamAddress:
-    """What a client asks for: `/CAMERA` or `/CAMERA/sub`, optionally with `?tenant=TENANT`."""
-
-    camera: str
-    is_sub: bool
-    tenant: str | None
-    """None: that of the token."""
-
-    @property
-    def path(self) -> str:
-        """The path without a track."""
-        return f"/{self.camera}/sub" if self.is_sub else f"/{self.camera}"
-
-
-def parse_stream_address(path: str, query: str) -> StreamAddress:
-    """Read an address, or raise 404. The error quotes nothing, as a token may be misplaced."""
-    tenant = dict(parse_qsl(query)).get("tenant")
-    if found := _PATH.fullmatch(path):
-        with suppress(ConfigError):
-            return StreamAddress(
-                camera=check_id("camera", found[1]),
-                is_sub=bool(found[2]),
-                tenant=tenant and check_id("tenant", tenant),
-            )
-    text = "this is no address of a stream: ask for /CAMERA or /CAMERA/sub, with the camera's id"
-    raise Problem(404, "not-found", text)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

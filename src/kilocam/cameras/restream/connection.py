@@ -8,12 +8,8 @@ import time
 from contextlib import suppress
 from typing import Protocol
 
-from kilocam.cameras.restream.access import (
-    RestreamAccess,
-    StreamAddress,
-    StreamGrant,
-    parse_stream_address,
-)
+from kilocam.cameras.restream.access import RestreamAccess, StreamGrant
+from kilocam.cameras.restream.addresses import StreamAddress, parse_stream_address
 from kilocam.cameras.restream.streams import (
     MAX_GOP_BYTES,
     MAX_SILENCE_S,

@@ -12,7 +12,8 @@ from kilocam.cli.backup.checking import verify_backup
 from kilocam.cli.backup.contents import Backup
 from kilocam.cli.backup.copies import TEMPORARY, copy_footage, copy_secret, copy_tree
 from kilocam.cli.backup.erasure_lists import LaterErasures, find_later_erasures
-from kilocam.cli.database_backup import DatabaseRestore, dump_folder, plan_database_restore
+from kilocam.cli.database_backup import dump_folder
+from kilocam.cli.database_restore import DatabaseRestore, plan_database_restore
 from kilocam.core import ConfigError, KilocamError
 from kilocam.core.data_dir import DataDir
 from kilocam.core.database import HOME

@@ -10,7 +10,7 @@ from kilocam.cli.backup import restore_backup
 from kilocam.cli.backup.erasure_lists import LaterErasures
 from kilocam.cli.backup.restoring import hold_back_until_repeated
 from kilocam.cli.backup.series import choose_backup
-from kilocam.cli.database_backup import restore_shard
+from kilocam.cli.database_restore import restore_shard
 from kilocam.cli.options import config_option, data_option
 from kilocam.core.database import HOME, redact_url
 from kilocam.core.settings import load_settings

@@ -21,6 +21,7 @@ from kilocam.core.database.credentials import (
     scram_verifier,
     socket_url,
 )
+from kilocam.core.database.error_mapping import map_database_errors
 from kilocam.core.database.errors import (
     DatabaseConflict,
     DatabaseError,
@@ -41,13 +42,7 @@ from kilocam.core.database.outbox import Outbox, OutboxMessage
 from kilocam.core.database.pool import PoolLimits, ping
 from kilocam.core.database.tenant_database import TenantDatabase, repeat_on_primary
 from kilocam.core.database.tenant_placement import HOME, SYSTEM, SchemaLocation, Shard
-from kilocam.core.database.transaction import (
-    Row,
-    Transaction,
-    integer_array,
-    map_database_errors,
-    text_array,
-)
+from kilocam.core.database.transaction import Row, Transaction, integer_array, text_array
 
 __all__ = [
     "ADMIN",

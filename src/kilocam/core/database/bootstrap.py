@@ -23,6 +23,7 @@ from kilocam.core.database.credentials import (
     scram_verifier,
     with_database,
 )
+from kilocam.core.database.error_mapping import map_driver_errors
 from kilocam.core.database.errors import DatabaseAccessDenied, DatabaseUnavailable, IsolationError
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.database.pool import PoolLimits, using_connection
@@ -34,7 +35,6 @@ from kilocam.core.database.tenant_placement import (
     MAIN_SCHEMA,
     check_shard_name,
 )
-from kilocam.core.database.transaction import map_driver_errors
 
 _log = logging.getLogger(__name__)
 _SQL = load_queries("kilocam.core.database")

@@ -8,9 +8,9 @@ from blake3 import blake3
 
 from kilocam.core import RetryDelay
 from kilocam.core.database.credentials import APP, DatabaseSecrets, redact_url, with_login
+from kilocam.core.database.error_mapping import map_driver_errors
 from kilocam.core.database.errors import DatabaseError
 from kilocam.core.database.pool import PoolLimits, connect
-from kilocam.core.database.transaction import map_driver_errors
 
 _SILENCE = "15s"
 """The server ends the session of a holder that is silent. A holder notices its own loss sooner."""

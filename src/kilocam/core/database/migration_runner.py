@@ -18,6 +18,7 @@ import asyncpg
 from blake3 import blake3
 
 from kilocam.core.database.credentials import OWNER
+from kilocam.core.database.error_mapping import map_driver_errors
 from kilocam.core.database.errors import (
     DatabaseError,
     DatabaseUnavailable,
@@ -26,7 +27,6 @@ from kilocam.core.database.errors import (
 )
 from kilocam.core.database.pool import PoolLimits, connect, using_connection
 from kilocam.core.database.tenant_placement import MAIN_SCHEMA, SEARCH_PATH, SchemaLocation
-from kilocam.core.database.transaction import map_driver_errors
 
 _FILE = re.compile(r"(\d{4})_([a-z0-9_]+)\.sql")
 _LOCK = 0x6B_63_61_6D  # "kcam"

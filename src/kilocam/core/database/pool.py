@@ -20,14 +20,14 @@ import asyncpg
 
 from kilocam.core import CircuitBreaker, SystemClock
 from kilocam.core.database.credentials import redact_url
-from kilocam.core.database.errors import DatabaseBusy, DatabaseError, DatabaseUnavailable
-from kilocam.core.database.primary import connect_to_primary
-from kilocam.core.database.transaction import (
+from kilocam.core.database.error_mapping import (
     CONNECTION_ERRORS,
-    Transaction,
     connection_error,
     map_driver_errors,
 )
+from kilocam.core.database.errors import DatabaseBusy, DatabaseError, DatabaseUnavailable
+from kilocam.core.database.primary import connect_to_primary
+from kilocam.core.database.transaction import Transaction
 from kilocam.core.errors import undo_on_error
 
 _PG_EPOCH_US = 946_684_800_000_000

@@ -6,11 +6,11 @@ from typing import Any
 import asyncpg
 
 from kilocam.core.database.credentials import APP, DatabaseSecrets, redact_url, with_login
+from kilocam.core.database.error_mapping import map_driver_errors
 from kilocam.core.database.errors import DatabaseError
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.database.shard_survey import ShardState
 from kilocam.core.database.tenant_placement import Shard
-from kilocam.core.database.transaction import map_driver_errors
 from kilocam.core.units import format_size
 
 _SQL = load_queries("kilocam.core.database")

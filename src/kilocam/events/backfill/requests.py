@@ -9,11 +9,18 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, fields
 from typing import Any
 
-from kilocam.core import HOUR_US, CameraKey, Span, group_values, merge_spans
+from kilocam.core import HOUR_US, CameraKey, Span, merge_spans
 from kilocam.core.database import Row, TenantDatabase, Transaction
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.operations import NewOperation, OperationState, insert_operation
 from kilocam.events.backfill.disabled_classes import SPAN_US
+from kilocam.events.backfill.missing_windows import (
+    EXACT_HOURS,
+    MAX_WAIT_US,
+    find_missing_windows,
+    find_missing_within_hours,
+    read_missing_times,
+)
 from kilocam.events.errors import EventsNotFound, InvalidEventRequest
 from kilocam.events.transactions import event_transaction, fetch_event_rows
 
@@ -31,14 +38,6 @@ WHOLE_WINDOW_FACTOR = 4.0
 COMMON_CLASSES, COMMON_SHARE, RARE_SHARE = frozenset({"person", "car"}), 0.7, 0.1
 """Share of windows with changes that show the requested class and need full analysis. Most moving
 objects are people and cars."""
-MAX_WAIT_US = 3_900_000_000
-"""Windows wait for an hour at most; then they are stored as skipped."""
-MAX_CAMERAS = 20
-"""Each costs the rows of an hour."""
-_BEFORE_US = 300_000_000
-"""Earlier windows show the usual distance between the camera's windows."""
-_EXACT_HOURS = 6
-"""Of a longer time, a timeline reads the sums of hours, and then the hours that lack most."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -230,15 +229,15 @@ class BackfillRequestStore:
     ) -> list[UnanalysedTime]:
         """Those of one camera in order of time, whether or not they have footage."""
         from_us, to_us = span.start_us, span.end_us
-        exact_us = to_us - _EXACT_HOURS * HOUR_US
+        exact_us = to_us - EXACT_HOURS * HOUR_US
         async with event_transaction(self._database, key.tenant) as transaction:
             skipped = await transaction.fetch(
-                _SQL["skipped_times"], *key, from_us, to_us, join_us, 2 * _EXACT_HOURS
+                _SQL["skipped_times"], *key, from_us, to_us, join_us, 2 * EXACT_HOURS
             )
-            missing = await _find_missing(
+            missing = await read_missing_times(
                 transaction, key.tenant, [key.camera], from_us, exact_us, to_us=to_us
             )
-            within_hours = await _find_missing_within_hours(transaction, key, from_us, exact_us)
+            within_hours = await find_missing_within_hours(transaction, key, from_us, exact_us)
         found = [UnanalysedTime(**row) for row in skipped] + [
             UnanalysedTime(
                 start_us=each.start_us,
@@ -327,58 +326,3 @@ async def _one(transaction: Transaction, tenant: str, id_: str) -> Backfill:
     values = {each.name: row[each.name] for each in fields(Backfill) if each.name != "scope"}
     values |= {"state": OperationState(row["state"]), "plan": BackfillEstimate(**row["plan"])}
     return Backfill(scope=read_scope(row), **values)
-
-
-async def find_missing_windows(
-    transaction: Transaction, tenant: str, cameras: Sequence[str], from_us: int, now_us: int
-) -> dict[str, list[Span]]:
-    """The times without any window, from `from_us` on, of the first `MAX_CAMERAS` cameras.
-
-    A window that waits for analysis has no row, so footage of such a time is not analysed. Recent
-    times are found to the second. Older ones come from the counts of each hour.
-    """
-    return await _find_missing(
-        transaction, tenant, cameras[:MAX_CAMERAS], from_us, now_us - MAX_WAIT_US
-    )
-
-
-async def _find_missing_within_hours(
-    transaction: Transaction, key: CameraKey, from_us: int, to_us: int
-) -> list[Span]:
-    """The sum of an hour shows that windows are missing, but not when."""
-    if from_us >= to_us:
-        return []
-    found = []
-    for hour in await transaction.fetch(
-        _SQL["sparse_hours"], *key, from_us, to_us, 2 * _EXACT_HOURS
-    ):
-        times = max(from_us, hour["start_us"]), min(to_us, hour["start_us"] + HOUR_US)
-        rows = await transaction.fetch(
-            _SQL["times_without_windows"], key.tenant, [key.camera], *times
-        )
-        found += [Span(start_us=row["start_us"], end_us=row["end_us"]) for row in rows]
-    return found
-
-
-async def _find_missing(
-    transaction: Transaction,
-    tenant: str,
-    cameras: Sequence[str],
-    from_us: int,
-    recent_us: int,
-    *,
-    to_us: int | None = None,
-) -> dict[str, list[Span]]:
-    """With `to_us`, the time from the last window up to then is missing too."""
-    rows, first_us = [], max(from_us - _BEFORE_US, recent_us - (_BEFORE_US if to_us else 0))
-    if from_us < recent_us:
-        rows += await transaction.fetch(
-            _SQL["hours_without_windows"], tenant, cameras, from_us, recent_us, bool(to_us)
-        )
-    rows += await transaction.fetch(_SQL["times_without_windows"], tenant, cameras, first_us, to_us)
-    spans = (
-        (row["camera"], Span(start_us=max(row["start_us"], from_us), end_us=row["end_us"]))
-        for row in rows
-        if row["end_us"] > from_us
-    )
-    return dict(group_values(spans))

@@ -9,7 +9,7 @@ from functools import partial
 from kilocam.core import RetryDelay, backoff, now_us
 from kilocam.core.background import start_in_thread
 from kilocam.core.database import SYSTEM
-from kilocam.core.files import StatusFile
+from kilocam.core.status_file import StatusFile
 from kilocam.core.tasks import Tasks
 from kilocam.events.retention.erasure_copy import ErasureStatusFile
 from kilocam.events.retention.storage_reports import FootageAge

@@ -24,6 +24,7 @@ from kilocam.events.search.event_search import (
 )
 from kilocam.events.search.facets import Facets, MatchScope, count_facets
 from kilocam.events.search.merging import merge_zone_names
+from kilocam.events.search.phrase_search import longest_phrase, search_phrases
 from kilocam.events.search.plate_lookup import fetch_named_events
 from kilocam.events.search.query_parser import (
     QueryContext,
@@ -38,9 +39,7 @@ from kilocam.events.search.ranking import (
     fetch_events,
     find_candidate_starts,
     find_misspelt,
-    longest_phrase,
     rank_events,
-    search_phrases,
 )
 from kilocam.events.transactions import (
     custom_plan_transaction,

@@ -9,12 +9,12 @@ from typing import Self
 from kilocam.core.database import Row, Transaction
 from kilocam.events.columns import load_event_queries
 from kilocam.events.phrases import Phrase
+from kilocam.events.search.phrase_search import longest_phrase
 from kilocam.events.search.query_parser import (
     asks_for_cyclists,
     earliest_event_start,
     filter_parameters,
 )
-from kilocam.events.search.ranking import longest_phrase
 from kilocam.events.transactions import use_custom_plans
 from kilocam.events.types import Event, EventFilter, SearchResult
 

@@ -29,13 +29,8 @@ from kilocam.events.search.lexicon import (
     is_visible_kind,
     kind_of,
 )
-from kilocam.events.search.named_cameras import (
-    ANY_TIME_US,
-    add_place_words,
-    as_named,
-    find_cameras,
-    unquote_names,
-)
+from kilocam.events.search.named_cameras import ANY_TIME_US, as_named, find_cameras, unquote_names
+from kilocam.events.search.place_words import add_place_words
 from kilocam.events.search.time_parser import parse_time_expression, reject_unparsed_time
 from kilocam.events.search.vocabulary import (
     COLOURS,

@@ -15,7 +15,6 @@ from math import ceil
 from kilocam.core import DAY_US, now_us
 from kilocam.core.database import Row, Transaction
 from kilocam.events.columns import load_event_queries
-from kilocam.events.phrases import Phrase
 from kilocam.events.search.query_parser import (
     FilterParameters,
     SearchQuery,
@@ -218,41 +217,3 @@ async def fetch_events(
         _SQL["found"], tenant, list(between), list(since_us), list(until_us)
     )
     return [event_from_row(row) for row in rows]
-
-
-async def search_phrases(
-    transaction: Transaction, tenant: str, query: SearchQuery, wanted: EventFilter, limit: int
-) -> list[SearchMatch]:
-    """Return the events that contain all phrases and match the rest best, in no order."""
-    words = list(query.words)
-    rank = (query.filter_count, float(query.filter_count + len(words)), limit)
-    since_us = earliest_event_start(wanted)
-    await use_custom_plans(transaction)
-    rows: list[Row] = []
-    for lasting in (False, True) if since_us is not None else (False,):
-        rows += await transaction.fetch(
-            _SEARCH_SQL["search_quoted"],
-            tenant,
-            *filter_parameters(wanted),
-            words,
-            since_us,
-            lasting,
-            longest_phrase(query.phrases).spellings,
-            [each.pattern for each in query.phrases],
-            CANDIDATES,
-            *rank,
-            list(wanted.zones) or None,
-        )
-    matched = {row["id"]: frozenset[str](row["matched"]) for row in rows}
-    between = {row["id"]: (row["start_us"], row["start_us"]) for row in rows}
-    return [
-        SearchMatch(
-            event=each, score=query.score(each, len(matched[each.id])), matched=matched[each.id]
-        )
-        for each in await fetch_events(transaction, tenant, between)
-    ]
-
-
-def longest_phrase(phrases: tuple[Phrase, ...]) -> Phrase:
-    """Return the longest phrase, which the fewest events contain."""
-    return max(phrases, key=lambda each: sum(map(len, each.runs)))

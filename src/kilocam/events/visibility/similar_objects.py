@@ -19,7 +19,7 @@ from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.events.visual_search.embeddings.same_object import SameObjects, SameObjectSearch
 from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.documents import DocumentStore
-from kilocam.fleet.tenant_choices import load_privacy_switches
+from kilocam.fleet.privacy import load_privacy_switches
 
 _SWITCHED_OFF = (
     "following people and vehicles is switched off; "

@@ -42,7 +42,7 @@ from kilocam.fleet.accounts.user import (
     list_successive_ids,
     printable_name,
 )
-from kilocam.fleet.tenant_choices import ChosenTimeZone
+from kilocam.fleet.time_zone import ChosenTimeZone
 
 _REFRESH_S = 30
 _RECHECK_S = 1.0

@@ -24,7 +24,7 @@ from kilocam.fleet import (
     FleetUnavailable,
 )
 from kilocam.fleet.access.peers import ApiPeers
-from kilocam.fleet.accounts.sessions import Revocations
+from kilocam.fleet.accounts.revocations import Revocations
 
 _SHORT_S, _LONG_S = 2 * 3600, 32 * 86_400
 """How long the buckets keep entries: an hour and more beyond their end, for clocks that differ."""

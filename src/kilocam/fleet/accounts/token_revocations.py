@@ -12,7 +12,8 @@ from pathlib import Path
 from kilocam.core import DAY_US, RetryDelay, check_id, now_us, skip_partial_outage
 from kilocam.core.background import run_together
 from kilocam.fleet import FleetConflict, FleetNotFound, FleetUnavailable, TokenStore, token_subject
-from kilocam.fleet.accounts.sessions import Revocations, SessionManager
+from kilocam.fleet.accounts.revocations import Revocations
+from kilocam.fleet.accounts.sessions import SessionManager
 
 _UNSTORED = "unstored "
 """Begins the name of an entry; tenant, token and actor follow."""

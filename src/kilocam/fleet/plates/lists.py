@@ -20,7 +20,7 @@ from kilocam.core.types.plates import (
 from kilocam.fleet.camera_details import DisplayName
 from kilocam.fleet.documents import Document, DocumentStore
 from kilocam.fleet.errors import InvalidField
-from kilocam.fleet.tenant_choices import load_privacy_switches
+from kilocam.fleet.privacy import load_privacy_switches
 
 MAX_PLATES = 5000
 """Of one list."""

@@ -16,7 +16,7 @@ from kilocam.events.visibility.mask_access import MaskAccess
 from kilocam.fleet.access import Caller, Problem
 from kilocam.fleet.access.outside import is_for_outside
 from kilocam.fleet.linked_sites import LinkedSite, SiteDirectory
-from kilocam.fleet.tenant_choices import SWITCH_NAMES, load_privacy_switches
+from kilocam.fleet.privacy import SWITCH_NAMES, load_privacy_switches
 from kilocam.recording.types.sub_streams import camera_of
 from kilocam.sites.calls.admission import CALLER_HEADER, CentralCaller
 from kilocam.sites.calls.tunnel_http import HttpExchange, SiteSilent, open_websocket

@@ -21,13 +21,8 @@ from kilocam.recording.playback import LiveFragment, LiveInit, LiveMessage, View
 from kilocam.recording.playback.live_broadcaster import IDLE_S, ViewerGroup, ViewerQueue
 from kilocam.sites.calls.camera_ids import site_camera_id
 from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.forwarding.site_calls import (
-    SiteCalls,
-    SiteRequest,
-    parse_answer,
-    parse_problem,
-    site_deadline,
-)
+from kilocam.sites.forwarding.site_answers import parse_answer, parse_problem
+from kilocam.sites.forwarding.site_calls import SiteCalls, SiteRequest, site_deadline
 
 _ADMISSION_S = 10.0
 

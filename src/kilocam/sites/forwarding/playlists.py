@@ -15,7 +15,7 @@ from kilocam.recording.playback.signed_urls import (
     sign_media_url,
 )
 from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.forwarding.site_calls import invalid_answer
+from kilocam.sites.forwarding.site_answers import invalid_answer
 
 _LINK = re.compile(
     rf'(?P<map>#EXT-X-MAP:URI=")?{MEDIA_PATH}(?P<token>\w+\.\d{{1,12}}\.[\w-]+)'

@@ -1,19 +1,14 @@
-"""Calls an endpoint of the catalogue at a site, through the site's own connection.
-
-The answer reaches browsers that have a session of this server. So only listed headers pass, and the
-media type is always that of this server's own endpoint.
-"""
+"""Calls an endpoint of the catalogue at a site, through the site's own connection."""
 
 import asyncio
-import json
 import re
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass, field, replace
-from typing import Annotated, Any, Protocol
+from typing import Any, Protocol
 from urllib.parse import quote
 
-from pydantic import BaseModel, Field
+from pydantic import BaseModel
 from pydantic_core import to_json
 from websockets.asyncio.client import ClientConnection
 from websockets.exceptions import ConnectionClosed
@@ -21,8 +16,14 @@ from websockets.exceptions import ConnectionClosed
 from kilocam.core import format_time
 from kilocam.core.types.api_model import Nothing
 from kilocam.fleet.access import BinaryAnswer, Caller, Problem, SizedBody
-from kilocam.sites.calls.camera_ids import from_site, site_camera_id, to_site
+from kilocam.sites.calls.camera_ids import site_camera_id, to_site
 from kilocam.sites.calls.links import LinkedSite, SiteLinks, SiteSilent
+from kilocam.sites.forwarding.site_answers import (
+    invalid_answer,
+    parse_answer,
+    parse_problem,
+    passed_headers,
+)
 
 MAX_ANSWER_BYTES = 16 << 20
 """Of JSON, pictures and playlists, which are held in memory."""
@@ -35,77 +36,6 @@ _MOMENTS = frozenset({"from", "to", "at"})
 _PATH_FIELD = re.compile(r"\{(\w+)(?::text)?\}")
 _FIRST_BYTE = re.compile(r"bytes 0-0/([0-9]{1,12})")
 _ETAG = re.compile(r'"[!#-~]{1,200}"')
-SAFE_HEADERS = {"Cache-Control": "private, no-store", "X-Content-Type-Options": "nosniff"}
-_PASSED_HEADERS = {
-    "Kilocam-Taken": re.compile(r"[0-9TZ:.+-]{20,40}"),
-    "Kilocam-Pause-Ms": re.compile(r"[0-9]{1,6}"),
-    "Kilocam-Left-Out": re.compile(r"[ -~]{1,1000}"),
-    "Cache-Control": re.compile(r"private, max-age=[0-9]{1,3}"),
-    "Content-Disposition": re.compile(
-        r'(inline|attachment); filename="[\w%+.~-]{0,600}\.(mp4|zip)"'
-        r"(; filename\*=UTF-8''[\w%.~-]{1,1800}\.(mp4|zip))?",
-        re.ASCII,
-    ),
-}
-
-
-class _FieldError(BaseModel):
-    field: str
-    message: str
-
-
-class _Gap(BaseModel):
-    start: str
-    end: str
-    cause: str
-    detail: str
-
-
-class _SiteProblem(BaseModel):
-    status: Annotated[int, Field(ge=402, le=599)]  # 401 would end the session at this server
-    type: Annotated[str, Field(pattern=r"^urn:kilocam:problem:[a-z-]{1,40}$")]
-    detail: str
-    errors: list[_FieldError] | None = None
-    gaps: list[_Gap] | None = None
-
-
-def invalid_answer(site: LinkedSite) -> Problem:
-    """The problem for an answer that is not passed on."""
-    text = f"site {site.name} sent an answer that is not valid: upgrade the site"
-    return Problem(502, "site", text)
-
-
-def parse_problem(site: LinkedSite, body: bytes | str) -> Problem:
-    """A site's problem as one of this server."""
-    try:
-        sent = _SiteProblem.model_validate_json(body, extra="ignore")
-    except ValueError:
-        return invalid_answer(site)
-    facts = sent.model_dump(include={"errors", "gaps"}, exclude_none=True)
-    detail = " ".join(sent.detail[:1000].split())
-    if detail.startswith("there is nothing at /v1/"):  # this server has the endpoint
-        detail = "its release is too old for this: upgrade it"
-    return Problem(
-        sent.status, sent.type.rpartition(":")[2], f"site {site.name}: {detail}", **facts
-    )
-
-
-def parse_answer[M: BaseModel](site: LinkedSite, body: bytes, model: type[M]) -> M:
-    """A site's JSON with this server's camera ids, without the fields of later releases."""
-    try:
-        renamed = json.dumps(from_site(json.loads(body), site))
-        return model.model_validate_json(renamed, extra="ignore")
-    except ValueError, RecursionError:  # their text quotes the site's data
-        raise invalid_answer(site) from None
-
-
-def passed_headers(sent: Mapping[str, str]) -> dict[str, str]:
-    """The headers for a site's picture or file; `sent` has names in lower case."""
-    headers = SAFE_HEADERS | {"Vary": "Cookie, Authorization"}
-    for name, form in _PASSED_HEADERS.items():
-        if form.fullmatch(value := sent.get(name.lower(), "")):
-            headers[name] = value
-    return headers
 
 
 @dataclass(frozen=True, match_args=False)

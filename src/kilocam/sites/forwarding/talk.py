@@ -9,7 +9,8 @@ from kilocam.core.background import cancel_tasks
 from kilocam.fleet.access import Caller
 from kilocam.sites.calls.camera_ids import site_camera_id
 from kilocam.sites.calls.links import LinkedSite
-from kilocam.sites.forwarding.site_calls import SiteCalls, parse_problem, site_deadline
+from kilocam.sites.forwarding.site_answers import parse_problem
+from kilocam.sites.forwarding.site_calls import SiteCalls, site_deadline
 
 _READY_S = 20.0
 _BYTES_PER_S = 32_000

@@ -6,7 +6,7 @@ from contextlib import suppress
 from tests.fakes.pieces import track
 from tests.fakes.rtsp_invariants import check_invariants
 
-from kilocam.cameras.restream.access import parse_stream_address
+from kilocam.cameras.restream.addresses import parse_stream_address
 from kilocam.fleet.access import Problem
 from kilocam.media.rtsp import (
     NEED_DATA,

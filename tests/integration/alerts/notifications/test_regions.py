@@ -21,8 +21,8 @@ from kilocam.events import CameraFaultStore
 from kilocam.events.kinds.reported_events import FaultVerdict
 from kilocam.fleet.access import Caller
 from kilocam.fleet.accounts import user_id
-from kilocam.sites.regions.alerts.alert_news import drop_copies
 from kilocam.sites.regions.alerts.notification_feed import _RegionCursor
+from kilocam.sites.regions.alerts.search_copies import drop_copies
 
 pytestmark = pytest.mark.asyncio
 WHOLE = [[0, 0], [1, 0], [1, 1], [0, 1]]

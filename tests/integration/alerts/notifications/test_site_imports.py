@@ -18,7 +18,7 @@ from kilocam.run.installation.archives import open_archive
 from kilocam.run.roles.edge import site_status
 from kilocam.sites.central_client import CentralClient
 from kilocam.sites.event_deliveries import SiteEventSource
-from kilocam.sites.late_reports import ImportReporter
+from kilocam.sites.import_reports import ImportReporter
 from kilocam.sites.uplink import CentralEventOutput
 
 pytestmark = pytest.mark.asyncio

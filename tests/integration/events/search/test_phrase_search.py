@@ -9,7 +9,7 @@ from tests.integration.events.conftest import EventsFixture
 from kilocam.core import CameraKey, format_time
 from kilocam.core.units import find_timezone
 from kilocam.events import EventFilter, EventQueries, Facets
-from kilocam.events.search import facets, ranking
+from kilocam.events.search import facets, phrase_search
 
 pytestmark = pytest.mark.asyncio
 ALL = EventFilter()
@@ -50,7 +50,7 @@ async def test_phrases_match_consecutive_words(env: EventsFixture) -> None:
 async def test_phrase_of_stop_words_is_found_behind_many_texts(
     env: EventsFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(ranking, "CANDIDATES", 2)
+    monkeypatch.setattr(phrase_search, "CANDIDATES", 2)
     monkeypatch.setattr(facets, "_MAX_EVENTS", 2)
     for number, text in enumerate(("to be or not", "be to", "exit", "gate 7")):
         event = replace(make_contribution(number, number, label="text"), text=text)

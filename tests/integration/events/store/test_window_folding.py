@@ -20,7 +20,7 @@ from kilocam.core.database.moves.tenant_rows import list_tables
 from kilocam.core.database.named_queries import load_queries
 from kilocam.core.units import DAY_US, HOUR_US, MINUTE_US
 from kilocam.events import PartitionMaintenance
-from kilocam.events.backfill.requests import find_missing_windows
+from kilocam.events.backfill.missing_windows import find_missing_windows
 from kilocam.events.partitions import day_of
 from kilocam.events.retention.event_times import DatabaseEventTimes
 from kilocam.fleet.erasure import TenantErasure

@@ -12,7 +12,8 @@ from kilocam.api.authentication import CallerAuthenticator
 from kilocam.core import SystemClock
 from kilocam.fleet import FleetUnavailable, Role, TokenStore, Unauthenticated
 from kilocam.fleet.access.rate_limit import RateLimit
-from kilocam.fleet.accounts.sessions import Revocations, SessionManager
+from kilocam.fleet.accounts.revocations import Revocations
+from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.fleet.accounts.token_revocations import TokenRevoker, follow_revoked_tokens
 
 pytestmark = pytest.mark.asyncio

@@ -11,7 +11,7 @@ import pytest
 from kilocam.cameras.ingest import CameraState, CameraStatus
 from kilocam.cameras.recorders.camera_status_writer import CameraStatusWriter
 from kilocam.core import CameraKey
-from kilocam.core.files import StatusFile
+from kilocam.core.status_file import StatusFile
 from kilocam.run.installation.camera_status_reader import CameraStatusReader
 
 GATE = CameraKey("default", "gate")

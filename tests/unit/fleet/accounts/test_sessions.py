@@ -8,7 +8,8 @@ from hypothesis import strategies as st
 
 from kilocam.core.failures import current_failures
 from kilocam.fleet import Keyring, Principal, Role, Unauthenticated
-from kilocam.fleet.accounts.sessions import Revocations, SessionManager
+from kilocam.fleet.accounts.revocations import Revocations
+from kilocam.fleet.accounts.sessions import SessionManager
 
 ALICE = Principal(tenant="shop", role=Role.OPERATOR, subject="user/alice")
 

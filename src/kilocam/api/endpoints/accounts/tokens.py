@@ -12,9 +12,9 @@ from kilocam.fleet import Fleet, FleetConflict, Role, Token
 from kilocam.fleet.access import Caller
 from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.fleet.accounts.token_revocations import RevocationUnstored, TokenRevoker
+from kilocam.fleet.pagination import read_all_pages
 from kilocam.fleet.site_cameras import site_of_address
 from kilocam.fleet.site_origins import allow_same_site
-from kilocam.fleet.types import read_all_pages
 
 
 class CreateToken(ApiModel):

@@ -1,4 +1,4 @@
-"""Endpoints on notification rules, on what they can name, and on the mode home or away."""
+"""Endpoints on notification rules, on their zones, and on the mode home or away."""
 
 from dataclasses import dataclass
 from typing import Annotated, Literal
@@ -6,7 +6,6 @@ from typing import Annotated, Literal
 from pydantic import Field
 
 from kilocam.alerts.notifications import Presence, RuleConditions
-from kilocam.alerts.notifications.condition_targets import Obstacle
 from kilocam.alerts.notifications.rule_actions import TURN_STAY_S
 from kilocam.alerts.notifications.rule_editor import (
     OneNotificationRule,
@@ -15,18 +14,15 @@ from kilocam.alerts.notifications.rule_editor import (
     RuleStatus,
     may_change,
 )
+from kilocam.alerts.notifications.rule_targets import Obstacle
 from kilocam.alerts.notifications.rules import PresetTurn, RuleLanguage
 from kilocam.api.catalogue import Catalogue, EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.cameras.camera_controls import PresetList
 from kilocam.core import format_time, now_us
 from kilocam.core.languages import ENGLISH, use_language
 from kilocam.core.types.api_model import ApiModel, Language, Nothing, WholeList
-from kilocam.events.kinds.sounds import SOUNDS
-from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import Role
 from kilocam.fleet.access import Caller, Reach
-
-_MAX_PLATE_NAMES = 2000
 
 
 class NotificationRuleOut(RuleLanguage, RuleConditions, OneNotificationRule):
@@ -223,43 +219,6 @@ class NotificationRuleEndpoints(EndpointSet):
         """Set the mode for all users of the tenant."""
         await Presence.switch(self._editor.service.documents, caller.tenant, given.mode)
         return given
-
-
-class ConditionChoicesOut(ApiModel):
-    """Values for the fields of a condition. `list_state_boxes` has boxes and states."""
-
-    sounds: list[str]
-    names: Annotated[
-        list[str],
-        Field(
-            description="Of the known people, if you may see them. For operators of all cameras "
-            f"also up to {_MAX_PLATE_NAMES} of listed plates."
-        ),
-    ]
-
-
-class ConditionChoiceEndpoints(EndpointSet):
-    """The endpoint `list_condition_choices`."""
-
-    def __init__(self, cameras: CameraLookup) -> None:
-        self._cameras = cameras
-
-    @endpoint(
-        name="list_condition_choices",
-        summary="List the sounds and names that an alert can have.",
-        method="GET",
-        path="/v1/conditions/choices",
-        needs=Role.VIEWER,
-        reach=Reach.PERMITTED,
-    )
-    async def choices(self, caller: Caller, _given: Nothing) -> ConditionChoicesOut:
-        """People come before plates."""
-        known, user = await self._cameras.known_names(caller), caller.principal
-        names = sorted(known.people.names.values(), key=str.casefold)
-        if known.plates and user.role is not Role.VIEWER and user.cameras is None:
-            of_plates = {each.name for each in known.plates.entries}
-            names += sorted(of_plates, key=str.casefold)[:_MAX_PLATE_NAMES]
-        return ConditionChoicesOut(sounds=list(SOUNDS), names=[*filter(None, dict.fromkeys(names))])
 
 
 def _rule_out(found: RuleStatus) -> NotificationRuleOut:

@@ -31,7 +31,8 @@ from kilocam.ask import (
 from kilocam.ask.caller_data import CallerData, RequestRules
 from kilocam.ask.plan import TEXT_CLASSES
 from kilocam.ask.public_results import MAX_TURNS, Statement, ToolResult, Turn
-from kilocam.ask.reads.local_reads import CallerReads, LocalReads, ReadPurpose, UseReads
+from kilocam.ask.reads.caller_reads import CallerReads, ReadPurpose, UseReads
+from kilocam.ask.reads.local_reads import LocalReads
 from kilocam.ask.tools import ToolOutput
 from kilocam.ask.types import SummarySection
 from kilocam.core import format_time

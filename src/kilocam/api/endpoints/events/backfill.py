@@ -24,7 +24,7 @@ from kilocam.events.visibility.camera_lookup import CameraLookup, refuse_unknown
 from kilocam.fleet import Camera, Fleet, Role
 from kilocam.fleet.access import Caller, Problem, Reach, check_time_order
 from kilocam.fleet.access.long_calls import LongCalls, OperationStatus
-from kilocam.fleet.types import read_all_pages
+from kilocam.fleet.pagination import read_all_pages
 
 _MAX_DAYS = 31
 Kind = Annotated[Literal["look_again"], Field(description="Kind of the operation: a back-fill.")]

@@ -13,7 +13,7 @@ from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.events.events import split_names
 from kilocam.api.endpoints.reports.digest import Day
 from kilocam.api.endpoints.typed_times import TypedTimes, ZoneOf
-from kilocam.ask.reads.local_reads import CallerReads
+from kilocam.ask.reads.caller_reads import CallerReads
 from kilocam.core import format_time, now_us
 from kilocam.core.types.api_model import ApiModel, SpanOut
 from kilocam.core.types.object_classes import TEXT

@@ -10,18 +10,14 @@ from pydantic import BeforeValidator, Field, WithJsonSchema
 
 from kilocam.api.catalogue import EndpointSet, RegionalAnswer, endpoint
 from kilocam.api.endpoints.typed_times import ZoneOf
-from kilocam.ask.reads.local_reads import CallerReads
+from kilocam.ask.reads.caller_reads import CallerReads
 from kilocam.core import format_time, now_us
 from kilocam.core.languages import current_language, use_language
 from kilocam.core.types.api_model import ApiModel, SpanOut
 from kilocam.events import Event
 from kilocam.events.public_event import EventOut, event_out
 from kilocam.events.reports.digest.anomalies import describe_anomaly
-from kilocam.events.reports.digest.daily_digest import (
-    CameraDay,
-    Digest,
-    DigestAnomaly,
-)
+from kilocam.events.reports.digest.daily_digest import CameraDay, Digest, DigestAnomaly
 from kilocam.events.reports.story.facts import StoryFacts
 from kilocam.events.reports.story.importance import judge_importance, rank_event
 from kilocam.events.reports.story.public_story import IncidentLineOut, StoryLanguage, line_out

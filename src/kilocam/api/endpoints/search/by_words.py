@@ -16,7 +16,7 @@ from kilocam.api.endpoints.search.word_schemas import (
     progress_out,
 )
 from kilocam.api.endpoints.typed_times import ZoneOf
-from kilocam.ask.reads.local_reads import CallerReads, ReadPurpose
+from kilocam.ask.reads.caller_reads import CallerReads, ReadPurpose
 from kilocam.ask.word_search import WordQuery, WordResults, search_words
 from kilocam.core import format_time
 from kilocam.core.languages import use_language

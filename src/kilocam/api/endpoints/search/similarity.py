@@ -14,7 +14,7 @@ from kilocam.api.endpoints.events.events import Limit, Restricted, event_filter,
 from kilocam.api.endpoints.footage.footage import parse_picture_part
 from kilocam.api.endpoints.search.word_schemas import ProgressOut, Wait, progress_out
 from kilocam.api.input_checks import REPEATABLE
-from kilocam.ask.reads.local_reads import CallerReads, ReadPurpose
+from kilocam.ask.reads.caller_reads import CallerReads, ReadPurpose
 from kilocam.ask.reads.similar_events import DEFAULT_WAIT_S, find_route, find_similar
 from kilocam.core import format_time
 from kilocam.core.types.api_model import ApiModel, Moment, WholeList

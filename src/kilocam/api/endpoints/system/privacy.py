@@ -9,7 +9,7 @@ from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Fleet, Role
 from kilocam.fleet.access import Caller, Reach
 from kilocam.fleet.people.types import FaceSettings
-from kilocam.fleet.tenant_choices import load_privacy_switches
+from kilocam.fleet.privacy import load_privacy_switches
 
 _PLATES = Field(description="Number plates are read, shown and searched.")
 _ROUTES = Field(

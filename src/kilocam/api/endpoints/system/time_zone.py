@@ -10,7 +10,7 @@ from kilocam.core.types.api_model import ApiModel, Nothing
 from kilocam.fleet import Fleet, InvalidField, Role
 from kilocam.fleet.access import Caller, Reach
 from kilocam.fleet.accounts import UserDirectory
-from kilocam.fleet.tenant_choices import ChosenTimeZone
+from kilocam.fleet.time_zone import ChosenTimeZone
 
 _FILES_OF_A_MACHINE = ("localtime", "posixrules", "Factory", "posix/", "right/")
 """They lie among the time zones, but browsers and other machines do not know them."""

@@ -24,7 +24,7 @@ from kilocam.ask.answers.recognition.people import (
 )
 from kilocam.ask.answers.recognition.states import answer_state, load_history
 from kilocam.ask.answers.unknown_things import add_unknown_things
-from kilocam.ask.grammar.clauses import with_cameras
+from kilocam.ask.grammar.places import with_cameras
 from kilocam.ask.grammar.refusals import NO_RELATION, WHO, refusal
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.headline import Doubt, mark_doubt

@@ -3,8 +3,8 @@
 from collections.abc import Iterable
 
 from kilocam.ask.answers.event_finder import EventFinder
+from kilocam.ask.grammar.recognition.box_names import find_state, state_names
 from kilocam.ask.grammar.recognition.plans import boxes_of
-from kilocam.ask.grammar.recognition.states import find_state, state_names
 from kilocam.ask.plan import QuestionPlan, UnsupportedQuestion
 from kilocam.ask.text_format import format_camera, format_clock, join_first, join_parts
 from kilocam.ask.wording.event_text import quote, quote_all, quote_words

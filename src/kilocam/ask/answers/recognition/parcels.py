@@ -11,7 +11,8 @@ from kilocam.ask.plan import Intent, QuestionPlan
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.text_format import format_clock, format_length, join_parts
 from kilocam.ask.types import CurrentPicture, Reply
-from kilocam.ask.wording.event_text import at_camera, describe_scope, describe_subject
+from kilocam.ask.wording.event_text import at_camera, describe_subject
+from kilocam.ask.wording.match_text import describe_scope
 from kilocam.core import DAY_US, Span
 from kilocam.core.languages import translate
 from kilocam.events.kinds.event_attributes import DELIVERED, TAKEN

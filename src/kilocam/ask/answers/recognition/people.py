@@ -14,13 +14,8 @@ from kilocam.ask.plan_result import MAX_CITATIONS, PlanResult
 from kilocam.ask.text_format import format_clock, join_first, join_parts
 from kilocam.ask.types import Reply
 from kilocam.ask.wording.answer_text import format_answer
-from kilocam.ask.wording.event_text import (
-    describe_event,
-    describe_scope,
-    describe_subject,
-    describe_word_limits,
-    list_events,
-)
+from kilocam.ask.wording.event_text import describe_event, describe_subject, list_events
+from kilocam.ask.wording.match_text import describe_scope, describe_word_limits
 from kilocam.core import MINUTE_US, Span
 from kilocam.core.languages import translate, translate_count
 from kilocam.events.kinds.event_attributes import FACE_KNOWN, FACE_STRANGER

@@ -17,7 +17,8 @@ from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.ask.plan_result import PlanResult
 from kilocam.ask.text_format import format_clock, format_length, join_parts
 from kilocam.ask.types import CurrentPicture, Reply
-from kilocam.ask.wording.event_text import describe_scope, describe_subject, quote, quote_all
+from kilocam.ask.wording.event_text import describe_subject, quote, quote_all
+from kilocam.ask.wording.match_text import describe_scope
 from kilocam.core import DAY_US, MINUTE_US, SECOND_US, Span, merge_spans
 from kilocam.core.languages import translatable, translate
 from kilocam.events.kinds import state_boxes

@@ -3,8 +3,8 @@
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
+from kilocam.ask.grammar.recognition.box_names import find_boxes, find_state
 from kilocam.ask.grammar.recognition.sentences import FACE_WORDS, PARCEL_WORDS
-from kilocam.ask.grammar.recognition.states import find_boxes, find_state
 from kilocam.ask.grammar.refusals import NO_RELATION, refusal
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
@@ -21,7 +21,7 @@ from kilocam.events.kinds.event_attributes import (
 from kilocam.events.kinds.sounds import SOUNDS, expand_sounds
 from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.search.lexicon import LINKS, is_visible_kind, kind_of
-from kilocam.events.search.named_cameras import PLACE_WORDS
+from kilocam.events.search.place_words import PLACE_WORDS
 from kilocam.events.types import AttributeFilter, EventFilter
 
 MAX_NAMES = 5

@@ -1,46 +1,36 @@
 """Reads the box and the state of a sentence: "how long was the gate open yesterday?".
 
-It finds them whatever the user has called them. Doors, lights and parking spaces are understood
-without a box, so the answer can say how to teach one.
+Doors, lights and parking spaces are understood without a box, so the answer can say how to teach
+one.
 """
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from functools import lru_cache
 
-from kilocam.ask.grammar.clauses import QuestionContext, find_places
+from kilocam.ask.grammar.clauses import QuestionContext
 from kilocam.ask.grammar.conditions import Read
 from kilocam.ask.grammar.idioms import compile_replacements, replace_all
+from kilocam.ask.grammar.places import find_places
+from kilocam.ask.grammar.recognition.box_names import (
+    OPPOSITES,
+    STATE_FORMS,
+    find_boxes,
+    find_state,
+    list_spellings,
+    state_names,
+    usual_state,
+)
 from kilocam.ask.grammar.recognition.stand_in import STAND_IN, read_with_stand_in
 from kilocam.ask.grammar.remainder import apply_remainder
 from kilocam.ask.grammar.subjects import is_content
 from kilocam.ask.plan import Intent, QuestionPlan, UnsupportedQuestion
 from kilocam.core.languages import translate
-from kilocam.core.languages.dictionary import load_dictionary
-from kilocam.core.languages.language_file import language_paths
-from kilocam.core.names import NamedCamera, fold_name
 from kilocam.events.errors import InvalidEventRequest
 from kilocam.events.kinds.state_boxes import StateBox
 from kilocam.events.search.lexicon import kind_of
-from kilocam.events.search.named_cameras import PLACE_WORDS
-
-STATE_FORMS = {
-    "open": "open opens opened opening openings ajar raised up",
-    "closed": "closed close closes closing shut shuts lowered down",
-    "locked": "locked lock locks", "unlocked": "unlocked unlock unlocks",
-    "on": "on lit", "off": "off", "out": "out outside",
-    "free": "free frees freed empty vacant available clear unoccupied",
-    "occupied": "occupied taken full",
-}  # fmt: skip
-"""The words for the usual states."""
-_USUAL = {form: state for state, forms in STATE_FORMS.items() for form in forms.split()}
-_USUAL |= {"auf": "open", "zu": "closed", "an": "on", "aus": "off"}  # else German prepositions
-_PAIRS = (("open", "closed"), ("locked", "unlocked"), ("on", "off"), ("free", "occupied"))
-OPPOSITES = {one: other for pair in _PAIRS for one, other in (pair, pair[::-1])}
-_GENERAL_WORDS = frozenset({"door", "parking", "space", "spot"})
-"""People add these to a name: "the garage door" for a box `garage`."""
+from kilocam.events.search.place_words import PLACE_WORDS
 
 _THINGS = {
     r"(?:gate|door|garage|shutter|barrier|window|lid|blind|curtain|awning|shed|cover)s?|hatch":
@@ -91,63 +81,6 @@ _NEGATION = re.compile(r"\b(?:not|no longer)\b")
 _PAST = re.compile(r"\b(?:was|were|did|has|have|had|ever)\b(?! (?:i|we)\b)")
 _OWNER = re.compile(r"\b(?:the|my|our|an?) ((?:[\w-]+ ){1,2})$")
 _AT = re.compile(r"\b(?:at|in|near|by|through) (?:the |my |our )?$")
-
-
-@lru_cache(maxsize=4096)
-def list_spellings(name: str) -> tuple[str, ...]:
-    """A name in lower case, and as it arrives in a question that was translated."""
-    plain = " ".join(re.findall(r"[^\W_]+", name.lower()))
-    dictionaries = map(load_dictionary, language_paths().values())
-    meanings = (
-        each.meaning(plain) for each in dictionaries if all(map(each.meaning, plain.split()))
-    )
-    return tuple(dict.fromkeys(filter(None, (plain, *meanings))))
-
-
-def usual_state(name: str) -> str:
-    """Return "closed" for "shut" or "geschlossen"; other names stay."""
-    return next((_USUAL[each] for each in list_spellings(name) if each in _USUAL), name.lower())
-
-
-def state_names(box: StateBox) -> list[str]:
-    """The names of its states."""
-    return [each.name for each in box.states]
-
-
-def find_state(box: StateBox, word: str) -> str:
-    """The state of a box that a word means; empty if it has none."""
-    own = (
-        each for each in state_names(box) if word.lower() in (each.lower(), *list_spellings(each))
-    )
-    usual = (each for each in state_names(box) if usual_state(each) == usual_state(word))
-    return next(own, next(usual, ""))
-
-
-def find_boxes(
-    name: str, boxes: Sequence[StateBox], cameras: Sequence[NamedCamera]
-) -> list[StateBox]:
-    """The boxes with this name; else those whose name has its words, beside their camera's."""
-    wanted = _words(name)
-    named = [(box, _words(each)) for box in boxes for each in list_spellings(box.name)]
-    found = [box for box in boxes if box.name.lower() == name.lower()]
-    found = found or [box for box, words in named if words == wanted]
-    if wanted and not found:
-        places = {each.id: f"{each.id} {each.name}" for each in cameras}
-        called = {camera for camera, place in places.items() if wanted <= _words(place)}
-        if called and wanted <= _GENERAL_WORDS:  # "the door" is the front door, not the garage's
-            named = [each for each in named if each[0].camera in called]
-        found = [
-            box
-            for box, words in named
-            if wanted < words
-            or words < wanted <= words | _GENERAL_WORDS | _words(places.get(box.camera, ""))
-        ]
-    return list(dict.fromkeys(found))
-
-
-def _words(name: str) -> set[str]:
-    words = {fold_name(each).removesuffix("s") for each in re.findall(r"[^\W_]+", name)}
-    return words - {"the", "of"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

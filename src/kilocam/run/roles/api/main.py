@@ -43,7 +43,7 @@ from kilocam.run.roles.api.server import ApiServer, copy_remaining_clips
 from kilocam.run.roles.api.shared_state import SharedApiState
 from kilocam.run.roles.api.stores import ApiStores, open_stores
 from kilocam.run.supervisor.role_process import RoleProcess, freeze_garbage_collector
-from kilocam.sites.regions.alerts.alert_news import drop_copies
+from kilocam.sites.regions.alerts.search_copies import drop_copies
 
 _FINISH_S, _SHARED_FINISH_S = 5, 25
 """For running requests at a stop; longer if other servers take the new ones meanwhile."""

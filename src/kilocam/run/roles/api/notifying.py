@@ -29,12 +29,9 @@ from kilocam.analysis.models.manifest import (
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS
 from kilocam.api.catalogue import EndpointSet
+from kilocam.api.endpoints.alerts.condition_choices import ConditionChoiceEndpoints
 from kilocam.api.endpoints.alerts.inbox import InboxEndpoints
-from kilocam.api.endpoints.alerts.notification_rules import (
-    ConditionChoiceEndpoints,
-    NotificationRuleEndpoints,
-    PresetCalls,
-)
+from kilocam.api.endpoints.alerts.notification_rules import NotificationRuleEndpoints, PresetCalls
 from kilocam.api.problems import ProblemTranslator
 from kilocam.cameras.ingest.tenant_networks import TenantNetworks
 from kilocam.core.database.exclusive_work import ExclusiveLock
@@ -49,7 +46,7 @@ from kilocam.events.reports.story.facts import PathStore
 from kilocam.events.visibility.picture_checks import PictureChecks
 from kilocam.fleet import AddressCipher, Principal, Role, load_camera_rules
 from kilocam.fleet.access import Caller
-from kilocam.fleet.tenant_choices import load_time_zone
+from kilocam.fleet.time_zone import load_time_zone
 from kilocam.run.installation.installation import Installation
 from kilocam.run.roles.api.stores import ApiStores
 from kilocam.sites.calls.region_calls import Regions

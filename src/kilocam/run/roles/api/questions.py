@@ -11,13 +11,11 @@ from kilocam.api.endpoints.ask.ask import AskEndpoints
 from kilocam.api.endpoints.system.models import ModelEndpoints
 from kilocam.api.problems import ProblemTranslator
 from kilocam.ask.caller_data import RequestRules
-from kilocam.ask.reads.local_reads import CallerReads, ReadSources
+from kilocam.ask.reads.caller_reads import CallerReads
+from kilocam.ask.reads.local_reads import ReadSources
 from kilocam.ask.reads.types import HealthProblem
 from kilocam.core import SystemClock
-from kilocam.events import (
-    BackfillRequestStore,
-    RuleHitStore,
-)
+from kilocam.events import BackfillRequestStore, RuleHitStore
 from kilocam.events.reports.charts.caller_charts import CallerCharts
 from kilocam.events.reports.charts.service import ChartService
 from kilocam.events.reports.descriptions.service import IncidentDescriber

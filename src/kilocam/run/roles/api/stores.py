@@ -25,7 +25,8 @@ from kilocam.fleet import AuditLog, Fleet, Keyring, KeyUse, load_zone_names
 from kilocam.fleet.access.added_turns import AddedTurns
 from kilocam.fleet.access.long_calls import LongCalls
 from kilocam.fleet.accounts import UserDirectory
-from kilocam.fleet.accounts.sessions import Revocations, SessionManager
+from kilocam.fleet.accounts.revocations import Revocations
+from kilocam.fleet.accounts.sessions import SessionManager
 from kilocam.fleet.linked_sites import SiteDirectory
 from kilocam.fleet.views.store import ViewStore
 from kilocam.media.codecs.hwaccel import DecoderSelector

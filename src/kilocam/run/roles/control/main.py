@@ -44,7 +44,7 @@ from kilocam.fleet import (
     FleetUnavailable,
 )
 from kilocam.fleet.linked_sites import SiteDirectory
-from kilocam.fleet.tenant_choices import drop_provisional_zone, load_time_zone
+from kilocam.fleet.time_zone import drop_provisional_zone, load_time_zone
 from kilocam.run.installation.first_token import create_first_token
 from kilocam.run.installation.installation import MIGRATION_PACKAGES, Installation
 from kilocam.run.installation.local_assignments import LocalAssignments

@@ -1,22 +1,18 @@
-"""A region's side of alerts: it applies the central server's conditions, and has its searches."""
+"""A region's side of alerts: it applies the central server's conditions to its own events."""
 
-import asyncio
 from collections.abc import Sequence
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Annotated
 
 from pydantic import BaseModel, Field
-from pydantic_core import to_json
 
 from kilocam.alerts.match import Watch, Watches
 from kilocam.alerts.notifications import NotificationService, Occurrence
 from kilocam.alerts.notifications.rules import fault_occurrences, match_occurrence, may_notify
-from kilocam.alerts.saved_searches import SavedSearchStore
-from kilocam.alerts.types import SavedSearch, SavedSearchMatch
+from kilocam.alerts.types import SavedSearchMatch
 from kilocam.alerts.visibility import visible_matches
-from kilocam.core import DAY_US, HOUR_US, KilocamError, now_us
-from kilocam.events import ChangeCursor, Event, EventsNotFound
+from kilocam.core import DAY_US, HOUR_US, now_us
+from kilocam.events import ChangeCursor, Event
 from kilocam.fleet.access import Caller
 from kilocam.sites.regions.alerts.alert_reader import AlertNumber
 
@@ -103,29 +99,3 @@ class NewsReader:
         # A search was removed, or a restore has set the numbers back. Repeats do no harm.
         alerts, newest = await self._copies.alerts(tenant, limit=BATCH)
         return [each for each in alerts if each.at_us > now_us() - HOUR_US], newest
-
-
-async def store_copies(
-    copies: SavedSearchStore, caller: Caller, wanted: Sequence[SavedSearch]
-) -> None:
-    """Have exactly these. A changed one keeps its alerts: its group may have got a camera."""
-    present = {(e.name, e.query): e for e in await copies.list_searches(caller.tenant)}
-    for key in present.keys() - {(each.name, each.query) for each in wanted}:
-        with suppress(EventsNotFound):  # a parallel call has removed it
-            await copies.delete(caller.tenant, present[key].name)
-            caller.audit("remove_search", detail=_audited(present[key]))
-    for search in wanted:
-        if (before := present.get((search.name, search.query))) != search:
-            await (copies.change if before else copies.add)(caller.tenant, search)
-            caller.audit("save_search", detail=_audited(search))
-
-
-async def drop_copies(searches: SavedSearchStore, tenant: str, delay_s: float = 60) -> None:
-    """At the start of a server that is no region: nobody else could remove copies of before."""
-    await asyncio.sleep(delay_s)  # the database may still be starting
-    with suppress(KilocamError):  # the next start tries again
-        await searches.of_central.replace_all(tenant, ())
-
-
-def _audited(search: SavedSearch) -> str:
-    return f"name={to_json(search.name).decode()} query={to_json(search.query).decode()}"

@@ -21,7 +21,7 @@ from kilocam.core.types.api_model import Nothing
 from kilocam.fleet.access import Caller, Problem
 from kilocam.sites.calls.links import LinkedSite
 from kilocam.sites.calls.region_calls import Regions
-from kilocam.sites.regions.alerts.alert_news import News, NewsReader, Position, store_copies
+from kilocam.sites.regions.alerts.alert_news import News, NewsReader, Position
 from kilocam.sites.regions.alerts.condition_plans import (
     RULE_PREFIX,
     Json,
@@ -31,6 +31,7 @@ from kilocam.sites.regions.alerts.condition_plans import (
     condition_json,
     make_plan,
 )
+from kilocam.sites.regions.alerts.search_copies import store_copies
 
 _MAX_REGIONS = 1000
 _VOCABULARY_US = 10 * SECOND_US

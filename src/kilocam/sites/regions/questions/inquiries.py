@@ -11,7 +11,7 @@ from typing import Any
 
 from pydantic_core import to_json
 
-from kilocam.ask.reads.local_reads import ReadPurpose
+from kilocam.ask.reads.caller_reads import ReadPurpose
 from kilocam.core import KilocamError
 from kilocam.core.background import cancel_tasks
 from kilocam.core.languages import translate

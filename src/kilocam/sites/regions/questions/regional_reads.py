@@ -11,13 +11,8 @@ from kilocam.alerts.types import SavedSearchMatch
 from kilocam.alerts.visibility import visible_matches
 from kilocam.ask import PAGE_SIZE, AnalysisCoverage, CameraRule, CameraState, RecordedFootage
 from kilocam.ask.coverage import MAX_CAMERAS
-from kilocam.ask.reads.local_reads import (
-    LocalReads,
-    ReadPurpose,
-    ReadSources,
-    UseReads,
-    add_extents,
-)
+from kilocam.ask.reads.caller_reads import ReadPurpose, UseReads
+from kilocam.ask.reads.local_reads import LocalReads, ReadSources, add_extents
 from kilocam.ask.reads.types import RecognitionSetup
 from kilocam.core import group_values
 from kilocam.core.languages import translate

@@ -8,8 +8,8 @@ from kilocam.core import CameraKey, Gap, GapCause, Span, now_us
 from kilocam.core.units import HOUR_US
 from kilocam.recording.log import Archive, FootageImporter, coverage_records, prepare_paths
 from kilocam.recording.log.read.coverage import build_coverage
-from kilocam.sites import late_reports
-from kilocam.sites.late_reports import FilledGapReporter
+from kilocam.sites import gap_reports
+from kilocam.sites.gap_reports import FilledGapReporter
 
 KEY = CameraKey("default", "gate")
 
@@ -51,7 +51,7 @@ async def test_filled_part_of_an_old_gap_is_reported_once(tmp_path, monkeypatch)
     first = b"".join(coverage_records(log, [KEY], at[0], at[3]))
     await central.upload_part("hour", 0, first, len(first))
     for hours in (6, 10, 20):
-        monkeypatch.setattr(late_reports, "now_us", lambda h=hours: start_us + h * HOUR_US)
+        monkeypatch.setattr(gap_reports, "now_us", lambda h=hours: start_us + h * HOUR_US)
         await FilledGapReporter(log, tmp_path / "gaps", machine).report(central, tmp_path / "up", 0)
         log.footage = [Span(start_us=at[1], end_us=at[2])]
     causes = [each.cause for each in Archive([central.log]).gaps(KEY, at[0], at[3])]

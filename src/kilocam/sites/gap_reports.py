@@ -1,34 +1,27 @@
-"""Tells the central server of older footage: the ordinary report covers only the newest time.
+"""Tells the central server of footage that arrives in a gap, such as from a camera's SD card.
 
-Such footage is imported, or arrives in a gap, such as from a camera's SD card. Any machine of the
-site may fill a gap, so the reported gaps are looked up in the log again, ever more rarely.
+The ordinary report covers only the newest time. Any machine of the site may fill a gap, so the
+reported gaps are looked up in the log again, ever more rarely.
 """
 
 import asyncio
 from collections.abc import Iterable
 from contextlib import suppress
-from dataclasses import asdict, dataclass
-from itertools import batched, chain, groupby
+from dataclasses import dataclass
 from pathlib import Path
 from uuid import UUID, uuid5
 
 from pydantic import TypeAdapter
 
 from kilocam.core import DAY_US, MINUTE_US, CameraKey, now_us
-from kilocam.core.database import TenantDatabase
 from kilocam.core.files import write_atomic
-from kilocam.events.imported_ranges import ImportedRange, ImportedRanges
-from kilocam.events.store.site_events import imported_window_counts
 from kilocam.recording.log import Archive, coverage_records
-from kilocam.recording.types.late_footage import IMPORT_EPOCH
 from kilocam.sites.central_client import CentralClient
-from kilocam.sites.uplink import FootageUpload, post_imports
+from kilocam.sites.uplink import upload_records
 
 _WATCHED_US = 31 * DAY_US
 _MAX_GAP_COUNT = 10_000
 _CHECKS_AT_ONCE = 200
-_ANALYSED_WITHIN_US = 7 * DAY_US
-_RANGES_AT_ONCE = 100
 
 
 @dataclass(slots=True)
@@ -75,7 +68,7 @@ class FilledGapReporter:
             if (filled_us := sum(each.end_us - each.start_us for each in spans)) > gap.filled_us:
                 records = coverage_records(self._archive, [gap.key], *times)
                 name = uuid5(self._machine, f"gap {gap.key}/{times[0]}")
-                await _upload(central, file, name, records)
+                await upload_records(central, file, name, records)
                 gap.filled_us = filled_us
             gap.due_us = at_us + (at_us - gap.end_us) // 4
         if due:
@@ -91,49 +84,3 @@ class FilledGapReporter:
         kept = [e for e in watched if e.end_us > oldest_us and e.filled_us < e.end_us - e.start_us]
         kept.sort(key=lambda each: each.end_us)
         write_atomic(self._file, self._codec.dump_json(kept[-_MAX_GAP_COUNT:]))
-
-
-class ImportReporter:
-    """Tells where footage is imported and analysed; a camera's day again when it has changed."""
-
-    def __init__(
-        self, database: TenantDatabase, archive: Archive, tenant: str, machine: UUID
-    ) -> None:
-        self._database = database
-        self._archive = archive
-        self._tenant = tenant
-        self._machine = machine
-        self._sent: dict[tuple[str, int], int] = {}
-        """A hash of the last report, by camera and day."""
-
-    async def report(self, central: CentralClient, file: Path, last_us: int, first_us: int) -> None:
-        """Send what may have changed since `last_us`, without footage from before `first_us`."""
-        since_us = last_us - _ANALYSED_WITHIN_US
-        found = await ImportedRanges(self._database).imported_since(self._tenant, since_us)
-        sendable = (each for each in found if each.start_us >= first_us)
-        for day, group in groupby(sendable, lambda each: (each.camera, each.start_us // DAY_US)):
-            ranges = tuple(group)
-            whole = ranges[0]._replace(end_us=ranges[-1].end_us)
-            hours = await imported_window_counts(self._database, self._tenant, whole)
-            if self._sent.get(day) == (version := hash((ranges, hours))):
-                continue
-            for some in batched(ranges, _RANGES_AT_ONCE, strict=False):
-                await post_imports(central, some, hours=[asdict(each) for each in hours])
-            await self._send_coverage(central, file, ranges)
-            self._sent[day] = version
-
-    async def _send_coverage(
-        self, central: CentralClient, file: Path, ranges: tuple[ImportedRange, ...]
-    ) -> None:
-        key = CameraKey(self._tenant, ranges[0].camera)
-        records = chain.from_iterable(
-            coverage_records(self._archive, [key], each.start_us, each.end_us, IMPORT_EPOCH)
-            for each in ranges
-        )
-        await _upload(central, file, uuid5(self._machine, f"{key}/{ranges[0].start_us}"), records)
-
-
-async def _upload(central: CentralClient, file: Path, name: UUID, records: Iterable[bytes]) -> None:
-    upload = FootageUpload(file, str(name))
-    await asyncio.to_thread(upload.write, records)
-    await upload.send(central)

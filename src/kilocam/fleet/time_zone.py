@@ -1,43 +1,11 @@
-"""What a tenant's administrator chooses: functions that identify people, and the time zone."""
+"""The time zone that a tenant's administrator has chosen."""
 
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
-from contextvars import ContextVar
+from contextlib import suppress
 from datetime import tzinfo
 
 from kilocam.core import ConfigError, find_timezone
 from kilocam.fleet.documents import Document, DocumentStore
 from kilocam.fleet.errors import FleetNotFound
-
-_switched_off = ContextVar[frozenset[str]]("switched_off", default=frozenset())
-
-
-class PrivacySwitches(Document):
-    """Which of these functions a tenant uses."""
-
-    KIND = "privacy switches"
-
-    id: str = "privacy"
-    plates: bool = True
-    """Number plates are read, shown and searched."""
-    routes: bool = True
-    """A person or vehicle is looked for on other cameras."""
-
-
-SWITCH_NAMES = frozenset(PrivacySwitches.model_fields) - {"id"}
-
-
-async def load_privacy_switches(documents: DocumentStore, tenant: str) -> PrivacySwitches:
-    """The switches of a tenant, from the database."""
-    stored = await documents.get_or(tenant, PrivacySwitches())
-    return stored.model_copy(update=dict.fromkeys(_switched_off.get() & SWITCH_NAMES, False))
-
-
-@contextmanager
-def switching_off(names: frozenset[str]) -> Iterator[None]:
-    """At a site: what the central server has switched off is off during one of its requests."""
-    with _switched_off.set(names):
-        yield
 
 
 class ChosenTimeZone(Document):
