@@ -1,7 +1,7 @@
 """Checks of input that all endpoints have: query parameters and characters.
 
 If a misspelt filter were ignored, the answer would look right and be wrong. Some names that
-released programs and pages add are allowed.
+clients add for other purposes, such as against caches, are allowed.
 """
 
 import difflib

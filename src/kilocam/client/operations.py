@@ -123,6 +123,10 @@ class ClientOperations:
     def readmit_user(self, *, id: str) -> None:
         """Let a removed user sign in again, as a new user."""
 
+    @operation("GET", "/v1/conditions/choices")
+    def list_condition_choices(self) -> schemas.ConditionChoicesOut:
+        """List the sounds and names that an alert can have."""
+
     @operation("GET", "/v1/notifications")
     def list_notifications(
         self,
@@ -156,10 +160,6 @@ class ClientOperations:
     @operation("DELETE", "/v1/muted-cameras/{id}")
     def unmute_camera(self, *, id: str) -> None:
         """Switch a camera's notifications on again."""
-
-    @operation("GET", "/v1/conditions/choices")
-    def list_condition_choices(self) -> schemas.ConditionChoicesOut:
-        """List the sounds and names that an alert can have."""
 
     @operation("GET", "/v1/notification-rules")
     def list_notification_rules(self) -> schemas.NotificationRuleList:

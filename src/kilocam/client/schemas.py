@@ -77,6 +77,7 @@ RemovedUserOut = TypedDict("RemovedUserOut", {"id": str, "name": str, "kind": st
 RemovedUserList = TypedDict(
     "RemovedUserList", {"items": list[RemovedUserOut], "next_cursor": NotRequired[None]}
 )
+ConditionChoicesOut = TypedDict("ConditionChoicesOut", {"sounds": list[str], "names": list[str]})
 
 
 class NotificationOut(TypedDict):
@@ -109,7 +110,6 @@ MutedCameraList = TypedDict(
     "MutedCameraList",
     {"items": list[str], "until": dict[str, str], "next_cursor": NotRequired[None]},
 )
-ConditionChoicesOut = TypedDict("ConditionChoicesOut", {"sounds": list[str], "names": list[str]})
 ActiveHours = TypedDict(
     "ActiveHours",
     {"start": NotRequired[str], "end": NotRequired[str], "days": NotRequired[list[int]]},

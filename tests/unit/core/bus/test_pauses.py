@@ -34,7 +34,7 @@ async def test_frozen_process_does_not_blame_the_queue():
 async def test_dead_holders_may_vanish_while_another_one_is_deleted():
     bucket = AsyncMock()
     leases = LeaseTable(bucket, me="a", predecessor="", ttl_s=1, on_lease=print)
-    leases._holders = {name: _Seen(1, time.monotonic() - 5) for name in ("b", "c")}
+    leases._holders = {name: _Seen(1, time.monotonic() - 5, 1) for name in ("b", "c")}
     bucket.delete.side_effect = lambda *_: leases._holders.clear()
     await leases.forget_dead(set())
     assert bucket.delete.await_count == 1

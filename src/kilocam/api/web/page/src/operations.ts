@@ -18,11 +18,11 @@ export type InvitationOut = { id: string; name: string; kind: string; role: "adm
 export type UserTokenList = { items: Array<TokenOut>; next_cursor?: null; };
 export type RemovedUserOut = { id: string; name: string; kind: string; removed: string; };
 export type RemovedUserList = { items: Array<RemovedUserOut>; next_cursor?: null; };
+export type ConditionChoicesOut = { sounds: Array<string>; names: Array<string>; };
 export type NotificationOut = { id: number; rule_name: string; kind: string; camera: string; label: string; problem_kind: string; is_over: boolean; ended: string | null; cause: string; event_id: string; at: string; count: number; acknowledged: boolean; problem: string; not_checked: boolean; detail: Record<string, string>; };
 export type NotificationList = { silent_regions?: Array<string>; items: Array<NotificationOut>; next_cursor: string | null; };
 export type PushKeyOut = { key: string; };
 export type MutedCameraList = { items: Array<string>; until: Record<string, string>; next_cursor?: null; };
-export type ConditionChoicesOut = { sounds: Array<string>; names: Array<string>; };
 export type ActiveHours = { start?: string; end?: string; days?: Array<number>; };
 export type WeeklyRange = { start?: string; end?: string; days?: Array<number>; };
 export type Location = { latitude: number; longitude: number; };
@@ -308,6 +308,7 @@ export type Operations = {
   list_user_tokens: [{ id: string; }, UserTokenList];
   list_removed_users: [{ }, RemovedUserList];
   readmit_user: [{ id: string; }, null];
+  list_condition_choices: [{ }, ConditionChoicesOut];
   list_notifications: [{ cursor?: string | null; limit?: number; about?: "visitors" | "system" | null; }, NotificationList];
   acknowledge_notifications: [{ ids: Array<number>; }, null];
   get_push_key: [{ }, PushKeyOut];
@@ -315,7 +316,6 @@ export type Operations = {
   list_muted_cameras: [{ }, MutedCameraList];
   mute_camera: [{ id: string; until?: string | null; }, null];
   unmute_camera: [{ id: string; }, null];
-  list_condition_choices: [{ }, ConditionChoicesOut];
   list_notification_rules: [{ }, NotificationRuleList];
   put_notification_rule: [{ id: string; cameras?: Array<string>; groups?: Array<string>; zones?: Array<string>; classes?: Array<string>; any_event?: boolean; excluded_classes?: Array<string>; with_classes?: Array<string>; min_count?: number; colours?: Array<string>; words?: Array<string>; phrases?: Array<string>; plate?: string; plates?: "" | "listed" | "unlisted"; plate_lists?: Array<string>; sounds?: Array<string>; state_box?: string; states?: Array<string>; faces?: Array<string>; names?: Array<string>; hours?: ActiveHours; schedule?: WeeklySchedule | null; timezone?: string; min_seconds?: number; description?: string; rules?: Array<string>; direction?: "" | "left_to_right" | "right_to_left"; important?: boolean; absence?: Absence | null; problems?: Array<string>; name: string; trigger?: "event" | "search" | "health"; search?: string; faults?: Array<"offline" | "disk" | "no_analysis">; mode?: "always" | "home" | "away"; quiet_s?: number; per_camera?: boolean; webhook?: string | null; turn?: PresetTurn | null; user?: string; paused_until?: string | null; services?: Array<string> | null; language?: string; other_language?: string; }, NotificationRuleOut];
   remove_notification_rule: [{ id: string; }, null];
@@ -554,6 +554,7 @@ export const ROUTES = {
   list_user_tokens: ["GET", "/v1/users/{id}/tokens"],
   list_removed_users: ["GET", "/v1/removed-users"],
   readmit_user: ["DELETE", "/v1/removed-users/{id}"],
+  list_condition_choices: ["GET", "/v1/conditions/choices"],
   list_notifications: ["GET", "/v1/notifications"],
   acknowledge_notifications: ["POST", "/v1/notifications/acknowledge"],
   get_push_key: ["GET", "/v1/push"],
@@ -561,7 +562,6 @@ export const ROUTES = {
   list_muted_cameras: ["GET", "/v1/muted-cameras"],
   mute_camera: ["PUT", "/v1/muted-cameras/{id}"],
   unmute_camera: ["DELETE", "/v1/muted-cameras/{id}"],
-  list_condition_choices: ["GET", "/v1/conditions/choices"],
   list_notification_rules: ["GET", "/v1/notification-rules"],
   put_notification_rule: ["PUT", "/v1/notification-rules/{id}"],
   remove_notification_rule: ["DELETE", "/v1/notification-rules/{id}"],
