@@ -81,7 +81,7 @@ async def list_problems(installation, database, _stack):
         FailureChecks(partial(asyncio.to_thread, read_failures, run), system.machines, clock),
         fleet,
         clock,
-        is_checker=lambda _: asyncio.sleep(0, True),
+        is_checker=lambda: True,
     )
     found = await health.overview(
         Caller.of(Principal(tenant="default", role=Role.ADMIN, subject="test"))

@@ -239,7 +239,7 @@ async def test_health_names_a_camera_that_stays_turned_away(api):
         SimpleNamespace(figures=AsyncMock(return_value={GATE: status})),
         tenants=AsyncMock(return_value=["default"]),
         footage=api.stores.playback.footage,
-        is_checker=AsyncMock(return_value=True),
+        is_checker=lambda: True,
         region_faults=lambda _: (),
         clock=clock,
     )
