@@ -21,9 +21,8 @@ _MOMENT_US, _SURE_SCORE = 1_500_000, 0.6
 def relabel_glimpses(outcome: ImportOutcome, start_us: int, end_us: int) -> ImportOutcome:
     """Take the class from a person who was seen only for a moment, unsure and at one place.
 
-    Live analysis must decide at once. A file shows that nothing followed, as with a deer that turns
-    away. The event stays, as an unknown thing. The outcome is that of a time; an object at one of
-    its ends may have been there for longer.
+    `outcome` covers `start_us` to `end_us`. A person near one of these ends keeps the class, as
+    they may have been there for longer.
     """
     objects = [each for findings, _ in outcome.analysed for each in findings.objects]
     own = group_by_event(objects)
