@@ -3,7 +3,7 @@
 The page is built with the Node that comes inside a wheel; nobody installs Node. A page that is not
 older than its sources is left alone. Cython compiles the modules of `kilocam.core.compiled`;
 that needs a C compiler and Python's headers, and Kilocam also runs without it.
-`python hatch_build.py` builds only these modules. With `KILOCAM_COMPILED=off`, none is built.
+`python hatch_build.py` builds only these modules. With `KILOCAM_COMPILED=off`, `pip` builds none.
 With `KILOCAM_PAGE=off`, an editable install builds no page, and so needs no packages from npm.
 """
 

@@ -57,7 +57,7 @@ class _SiteRun:
 
 
 class SiteVersionCheck:
-    """Judges each run of a site once, and tells the other API servers of a refusal."""
+    """Judges each run of a site, and tells the other API servers of a refusal."""
 
     def __init__(self, documents: DocumentStore, regions: Regions, peers: ApiPeers) -> None:
         self._documents = documents
