@@ -17,13 +17,14 @@ from av.packet import Packet
 from av.stream import Stream
 from av.video.codeccontext import VideoCodecContext
 from av.video.frame import VideoFrame
-from av.video.reformatter import Colorspace, VideoReformatter
+from av.video.reformatter import ColorRange, Colorspace, VideoReformatter
 from numpy.typing import NDArray
 
 from kilocam.media.codecs.codec_config import MAX_JPEG_PIXELS
 from kilocam.media.codecs.deinterlace import deinterlace
 from kilocam.media.codecs.errors import DecodeError
 from kilocam.media.codecs.fisheye import dewarp
+from kilocam.media.codecs.grey import shrink_plane
 from kilocam.media.codecs.rotation import YUV420_FORMATS, plane_pixels, rotate, upright_size
 from kilocam.media.codecs.samples import H265Format, JpegFormat, PictureFormat, Sample
 from kilocam.media.codecs.tone_mapping import is_hdr, tone_map
@@ -94,7 +95,11 @@ class DecodedPicture:
 
     def grey(self, width: int, height: int) -> Pixels:
         """Height x width means of the brightness, from 0 for black to 255 for white."""
-        return _pixels(self._frame, "gray", width, height)
+        frame = self._frame
+        if frame.format.name not in YUV420_FORMATS:
+            return _pixels(frame, "gray", width, height)
+        full_range = frame.color_range == ColorRange.JPEG or frame.format.name == "yuvj420p"
+        return shrink_plane(self.luma(), width, height, full_range=full_range)
 
     def luma(self) -> Pixels:
         """The brightness of each coded pixel; for the usual formats without a copy."""
@@ -129,11 +134,6 @@ class DecodedPicture:
         wide, high = max(2, round(width * scale)), max(2, round(height * scale))
         rows = slice(int(y * high), math.ceil((y + down) * high))
         return self.rgb(wide, high)[rows, int(x * wide) : math.ceil((x + across) * wide)]
-
-
-def shrink_plane(plane: Pixels, width: int, height: int) -> Pixels:
-    """Scale rows x columns values to height x width; each result is the mean of its area."""
-    return _pixels(VideoFrame.from_numpy_buffer(plane, format="gray"), "gray", width, height)
 
 
 def _pixels(frame: VideoFrame, form: str, width: int, height: int) -> Pixels:

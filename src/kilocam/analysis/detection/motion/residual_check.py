@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 from kilocam.analysis.detection.motion.motion_detection import HEIGHT, WIDTH, Grey
 from kilocam.analysis.detection.motion.tolerance import NO_TOLERANCE, Tolerance
 from kilocam.analysis.pictures import Picture
-from kilocam.media.codecs.video_decoder import shrink_plane
+from kilocam.media.codecs.grey import shrink_plane
 
 MIN_PIXELS = 1280 * 720
 """Cameras with smaller pictures use no residuals: their key frames cost hardly more."""
