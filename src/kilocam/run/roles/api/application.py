@@ -18,12 +18,9 @@ from kilocam.analysis.models.manifest import models_directory, vision_model_name
 from kilocam.api import Catalogue
 from kilocam.api.app import PROBLEMS, WebApp
 from kilocam.api.catalogue import EndpointSet
-from kilocam.api.endpoints.accounts.account import AccountEndpoints
 from kilocam.api.endpoints.accounts.https import HttpsEndpoints
 from kilocam.api.endpoints.accounts.site_list import SiteListEndpoints
-from kilocam.api.endpoints.accounts.users import UserEndpoints
 from kilocam.api.endpoints.alerts.muted_cameras import MutedCameraEndpoints
-from kilocam.api.endpoints.audit import AuditEndpoints
 from kilocam.api.endpoints.camera_setup.frigate_import import FrigateImportEndpoints
 from kilocam.api.endpoints.cameras.camera_controls import CameraControlEndpoints
 from kilocam.api.endpoints.cameras.camera_device import CameraDeviceEndpoints
@@ -45,11 +42,11 @@ from kilocam.events.reports.descriptions.service import IncidentDescriber
 from kilocam.events.visibility.picture_checks import PictureChecks
 from kilocam.fleet import AddressCipher
 from kilocam.fleet.access.rate_limit import RateLimit
-from kilocam.fleet.accounts.access_revoker import AccessRevoker
 from kilocam.fleet.accounts.oidc_checks import ProviderChecker
 from kilocam.fleet.settings.editor import SettingsEditor
 from kilocam.recording.evidence import ClipFiles
 from kilocam.run.installation.installation import Installation
+from kilocam.run.roles.api.accounts import account_endpoints, provider_checker, user_sign_in
 from kilocam.run.roles.api.cameras import camera_endpoints, open_camera_controls
 from kilocam.run.roles.api.events import event_endpoints
 from kilocam.run.roles.api.footage import erasure_endpoints, import_endpoints, open_cases
@@ -57,7 +54,7 @@ from kilocam.run.roles.api.health_overview import build_health, machine_admin, w
 from kilocam.run.roles.api.known_people import people_endpoints
 from kilocam.run.roles.api.notifying import build_notifying
 from kilocam.run.roles.api.questions import open_questions
-from kilocam.run.roles.api.routes import bind_routes, provider_checker, user_sign_in
+from kilocam.run.roles.api.routes import bind_routes
 from kilocam.run.roles.api.server import ApiServer
 from kilocam.run.roles.api.stores import ApiStores
 from kilocam.run.roles.api.wiring import ApiWiring
@@ -107,11 +104,9 @@ async def build_application(
     notifying = build_notifying(
         installation, stores, catalogue, wiring.networks, lambda: questions.sources.pictures
     )
-    sign_in, cases, controls = (
-        user_sign_in(wiring),
-        open_cases(wiring),
-        open_camera_controls(wiring),
-    )
+    sign_in = user_sign_in(wiring)
+    cases = open_cases(wiring)
+    controls = open_camera_controls(wiring)
     https = HttpsListener(
         installation.settings.http,
         installation.data.https,
@@ -136,16 +131,7 @@ async def build_application(
         *camera_endpoints(wiring, notifying.health),
         *event_endpoints(wiring, questions, notifying.searches, cases.exports),
         *import_endpoints(wiring),
-        UserEndpoints(
-            stores.users,
-            sign_in.credentials,
-            notifying.service.inbox,
-            cases.cases,
-            notifying.service.rules,
-            AccessRevoker(stores.users, stores.fleet.tokens, stores.sessions),
-        ),
-        AuditEndpoints(stores.audit_log, stores.users, documents),
-        AccountEndpoints(stores.users, sign_in.credentials, sign_in.passkeys, sign_in.guesses),
+        *account_endpoints(stores, sign_in, notifying.service, cases.cases),
         HttpsEndpoints(https, is_shared=installation.is_shared),
         CameraControlEndpoints(controls),
         LayoutEndpoints(documents),

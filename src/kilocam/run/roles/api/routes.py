@@ -1,8 +1,7 @@
-"""Wires the routes that are no endpoints: streams, sign-in and share links."""
+"""Wires the routes that are no endpoints: streams, hooks and share links."""
 
 from dataclasses import replace
 
-from kilocam.alerts.notifications.stored_rules import StoredRules
 from kilocam.api import make_app
 from kilocam.api.app import PROBLEMS, WebApp
 from kilocam.api.endpoints.ask.ask import AskEndpoints
@@ -21,11 +20,6 @@ from kilocam.api.routes.talk_websocket import TalkWebSocket
 from kilocam.api.routes.tunnel_route import TunnelRoute
 from kilocam.api.routes.user_sign_in import UserSignInRoutes
 from kilocam.cameras.onvif.controls import CameraControls
-from kilocam.fleet import AddressCipher
-from kilocam.fleet.access.rate_limit import GuessLimit
-from kilocam.fleet.accounts import Credentials, OidcClient, Passkeys
-from kilocam.fleet.accounts.oidc_checks import ProviderChecker
-from kilocam.fleet.accounts.refresh_tokens import RefreshTokens
 from kilocam.fleet.event_addresses import EventAddressStore
 from kilocam.run.roles.api.stores import media_url_keys
 from kilocam.run.roles.api.wiring import ApiWiring
@@ -72,38 +66,3 @@ def bind_routes(
     if wiring.installation.settings.tracing.endpoint:
         app.add_middleware(TracingMiddleware)
     return app
-
-
-def user_sign_in(wiring: ApiWiring) -> UserSignInRoutes:
-    """Its credentials and its limit of guesses also serve the endpoints on accounts."""
-    installation = wiring.installation
-    users, sessions, oidc = wiring.stores.users, wiring.stores.sessions, installation.settings.oidc
-    return UserSignInRoutes(
-        users=users,
-        credentials=Credentials(users, sessions, AddressCipher(installation.keyring)),
-        passkeys=Passkeys(users, sessions),
-        oidc=OidcClient(oidc, users, sessions, _refresh_tokens(wiring)) if oidc.issuer else None,
-        sessions=sessions,
-        identity=wiring.services.identity,
-        guesses=GuessLimit(peers=wiring.server.peers),
-        public_url=installation.settings.http.public_url,
-    )
-
-
-def provider_checker(wiring: ApiWiring, rules: StoredRules) -> ProviderChecker:
-    """It also runs without a provider, whose former users must not stay confirmed."""
-
-    async def list_receivers(tenant: str) -> set[str]:
-        return {each.condition.user for each in (await rules.load(tenant)).all}
-
-    return ProviderChecker(
-        settings=wiring.installation.settings.oidc,
-        directory=wiring.stores.users,
-        tokens=_refresh_tokens(wiring),
-        list_receivers=list_receivers,
-    )
-
-
-def _refresh_tokens(wiring: ApiWiring) -> RefreshTokens:
-    oidc, cipher = wiring.installation.settings.oidc, AddressCipher(wiring.installation.keyring)
-    return RefreshTokens(oidc.tenant, oidc.issuer, wiring.stores.fleet.documents, cipher)
