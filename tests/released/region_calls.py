@@ -125,7 +125,7 @@ def breaks(old: Json, new: Json) -> Iterator[str]:
             if now is None:
                 texts = [] if group == "calls" else ["is gone"]  # only the server begins a call
             elif name.endswith(" request" if group == "uplink" else " answer"):
-                texts = [*_refusals(writer=before, reader=now)]
+                texts = [*_refusals(writer=before, reader=now), *_ignored(before, now)]
             else:
                 texts = [*_refusals(writer=now, reader=before), *_losses(before, now)]
             yield from (f"{group}: {name} {text}" for text in texts)
@@ -146,6 +146,12 @@ def _refusals(*, writer: Json, reader: Json) -> Iterator[str]:
     for path in sorted(_written(writer) - reader["types"].keys() - {*reader["unread"]}):
         if _parent(path) in reader["closed"]:
             yield f"has {path}, which the other side refuses"
+
+
+def _ignored(old: Json, new: Json) -> Iterator[str]:
+    for path in sorted(_written(old) - new["types"].keys() - {*new["unread"]}):
+        if _parent(path) in new["types"] and _parent(path) not in new["closed"]:
+            yield f"has {path}, which the server no longer reads"
 
 
 def _losses(old: Json, new: Json) -> Iterator[str]:

@@ -65,6 +65,11 @@ def test_message_of_a_site_must_stay_readable(changes, keyword):
     assert keyword in text
 
 
+def test_field_that_a_site_sends_must_still_be_read():
+    [text] = breaks(record(group="uplink"), record(group="uplink", names=None))
+    assert "no longer reads" in text
+
+
 def test_new_field_with_a_default_breaks_only_a_closed_message():
     assert [*breaks(record(), record(size=(int, 0)))] == []
     assert len([*unrecorded_fields(record(), record(size=(int, 0)))]) == 1

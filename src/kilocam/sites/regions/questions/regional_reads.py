@@ -219,7 +219,8 @@ class RegionalReads(_ReadsWithSiteSetups):
             )
             for each in batch:
                 part = parts.get(self._home(each))
-                self._footage[each, from_us, to_us] = part.by_camera.get(each) if part else None
+                shared = part.by_camera.get(each) if part else None
+                self._footage[each, from_us, to_us] = shared.footage if shared else None
         if (found := self._footage[camera, from_us, to_us]) is None:
             text = translate("region {name} did not answer", name=region.name)
             raise Problem(503, "unavailable", text)

@@ -9,7 +9,7 @@ from typing import Annotated
 from pydantic import Field
 
 from kilocam.alerts.types import SavedSearchMatch
-from kilocam.ask import AnalysisCoverage, CameraRule, RecordedFootage
+from kilocam.ask import AnalysisCoverage, CameraRule
 from kilocam.ask.reads.local_reads import LocalReads, ReadSources
 from kilocam.ask.service import ASK_TIMEOUT_S
 from kilocam.core import KilocamError
@@ -36,6 +36,7 @@ from kilocam.sites.regions.object_paths import PathLookup
 from kilocam.sites.regions.questions.descriptions import SharedDescriptions
 from kilocam.sites.regions.questions.digests import SharedDigests
 from kilocam.sites.regions.questions.queries import SharedQueries
+from kilocam.sites.regions.questions.shared_footage import SharedFootage
 from kilocam.sites.regions.questions.similar_events import SharedSimilarity
 from kilocam.sites.regions.state_boxes import StateBoxLookup
 from kilocam.sites.regions.zones import AllZones
@@ -105,7 +106,7 @@ class CameraTimes:
 
 @dataclass(frozen=True, slots=True)
 class _Footage:
-    by_camera: Mapping[str, RecordedFootage]
+    by_camera: Mapping[str, SharedFootage]
 
 
 class SharedReads:
@@ -179,7 +180,8 @@ class SharedReads:
         found, reads = {}, self._reads(caller)
         for camera in given.cameras:
             with suppress(KilocamError):  # the answer says that this camera was not checked
-                found[camera] = await reads.footage(camera, given.from_us, given.to_us)
+                footage = await reads.footage(camera, given.from_us, given.to_us)
+                found[camera] = SharedFootage.of(footage)
         return _Footage(found)
 
     async def _oldest(self, caller: Caller, given: CameraTimes) -> CameraTimes:
