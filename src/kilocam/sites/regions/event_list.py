@@ -66,6 +66,8 @@ class RegionalEventList:
         pages = {}
         for region, page in (await self._call.gather(caller, request_for, wanted.cameras)).items():
             shown = await self._cameras.redact_events(caller, split.join({region: page.events}))
+            # This server may hide a face that the region has matched.
+            shown = tuple(filter(wanted.accepts_attributes, shown))
             pages[region] = ResultPage(items=shown, next_cursor=page.next_cursor)
         order = PageOrder(_positions, _sort_key)
         return merge_pages(pages, split.sites.keys() - pages, order, cursor, limit)

@@ -1,5 +1,7 @@
 """People are enrolled at the central server; sites get ids and vectors, and lose them again."""
 
+from dataclasses import replace
+
 import pytest
 from testlib.clock import FakeClock
 from tests.fakes.known_people import (
@@ -17,6 +19,7 @@ from tests.fakes.whole_api import GATE, YARD, ok
 
 from kilocam.alerts.outputs.interfaces import BEGINNING
 from kilocam.core.settings import EdgeSettings
+from kilocam.events.visibility.camera_lookup import CameraLookup
 from kilocam.fleet import CameraInput
 from kilocam.fleet.people.store import PeopleStore
 from kilocam.sites.calls import links
@@ -84,6 +87,27 @@ async def test_region_knows_faces_without_names_and_catches_up(postgres, tmp_pat
         await switch_on(admin, "gate")
         assert (await vectors_at(north.api)).keys() == {own}
         assert not await north.api.stores.cameras.people.is_on(GATE)
+
+
+async def test_name_finds_no_event_whose_face_the_central_server_hides(
+    postgres, tmp_path, ten_seconds, monkeypatch
+):
+    async with linked_sites(postgres, tmp_path, ten_seconds, north={"events": "stay"}) as linked:
+        admin = linked.centre.admin()
+        await switch_on(admin, "north-gate")
+        anna = (await enrol(admin, "Anna"))["id"]
+        await pass_by(linked.sites["north"].api, 1, "known", anna)
+        assert await list_who(admin, name="anna") == ["Anna"]
+
+        async def hide_faces(lookup, caller, events):
+            events = await redact(lookup, caller, events)
+            hidden = tuple(replace(each, face="", person_id="", name="") for each in events)
+            return hidden if lookup is linked.centre.stores.cameras else events
+
+        redact = CameraLookup.redact_events
+        monkeypatch.setattr(CameraLookup, "redact_events", hide_faces)
+        assert await list_who(admin) == [""]
+        assert await list_who(admin, name="anna") == []
 
 
 async def test_site_sends_faces_only_as_far_as_both_allow(postgres, tmp_path, ten_seconds):
