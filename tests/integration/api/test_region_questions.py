@@ -150,6 +150,19 @@ async def test_digest_equals_that_of_one_installation(twins):
     assert (await twins.linked.centre.admin().get("/v1/digest?day=2020-01-01")).status_code == 404
 
 
+async def test_expired_plate_is_no_misreading_of_a_listed_one(twins):
+    admins = twins.linked.centre.admin(), twins.single.admin()
+    former = {"name": "Former", "entries": [{"plate": "M AB 1235", "valid_until": "2001-01-01"}]}
+    for admin in admins:
+        ok(await admin.put("/v1/plate-lists/former", json=former))
+    try:
+        for answer in await twins.both("/v1/events?plate_list=family"):
+            assert [each["camera"] for each in answer["items"]] == ["north-gate"]
+    finally:
+        for admin in admins:
+            await admin.delete("/v1/plate-lists/former")
+
+
 async def test_region_without_plates_is_not_silent(twins):
     admin, north = twins.linked.centre.admin(), twins.linked.sites["north"].api.admin()
     [sign] = await twins.see("north-yard", "text", text="ROOM B 4711")

@@ -11,9 +11,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import Annotated, Literal, Self
-
-from pydantic import Field
+from typing import Literal, Self
 
 from kilocam.core.grouping import group_values
 from kilocam.core.types.object_classes import OBJECT_GROUPS, VEHICLE
@@ -104,9 +102,8 @@ class KnownPlates:
     """The plates on all lists of a tenant."""
 
     entries: Sequence[KnownPlate] = ()
-    inactive_keys: Annotated[frozenset[str], Field(exclude=True)] = frozenset()
-    """Of plates outside their period: they are no misreading of a plate that is near them. Regions
-    do not get these."""
+    inactive_keys: frozenset[str] = frozenset()
+    """The keys of plates outside their period. These are no misreadings of a valid plate."""
 
     def find(self, plate: str) -> Sequence[KnownPlate]:
         """The entries of this plate; if it has none, those of plates that are near it."""

@@ -7,7 +7,6 @@ from uuid import UUID
 
 from pydantic import Field
 
-from kilocam.core.types.plates import KnownPlates
 from kilocam.events import ChangeCursor, Event, EventFilter, EventQueries, ResultPage
 from kilocam.events.plates.search import PlateSearch
 from kilocam.events.search.event_queries import MAX_PAGE_SIZE
@@ -102,8 +101,9 @@ def without_names(wanted: EventFilter) -> EventFilter:
     """A region needs the plates of the lists to compare them, but not whose they are."""
     if wanted.plates is None:
         return wanted
-    entries = [replace(e, name="", list_id="", list_name="") for e in wanted.plates.known.entries]
-    return replace(wanted, plates=replace(wanted.plates, known=KnownPlates(entries)))
+    known = wanted.plates.known
+    entries = [replace(each, name="", list_id="", list_name="") for each in known.entries]
+    return replace(wanted, plates=replace(wanted.plates, known=replace(known, entries=entries)))
 
 
 def _positions(event: Event) -> list[str]:
