@@ -12,7 +12,7 @@ from typing import Annotated
 
 from pydantic import BaseModel, Field
 
-from kilocam.cameras.importing.errors import NoRoomForImport
+from kilocam.cameras.importing.errors import ImportUnavailable, NoRoomForImport
 from kilocam.cameras.importing.messages import HostRequest, ImportReport
 from kilocam.cameras.importing.operations.import_footage import (
     FOLLOW_S,
@@ -232,6 +232,8 @@ class FootageShifter(ImportSteps):
             raise OperationFailed(str(error)) from None
         if not trial.size_bytes:
             raise OperationFailed(f"camera {order.camera!r}: that footage has expired or is erased")
+        if not trial.before_us:  # without it, the originals would stay beside their copy
+            raise ImportUnavailable("the machine with the footage must be upgraded first")
         is_film &= not trial.has_other_footage
         leaves_camera = trial.is_taken and is_film and order.is_all
         if trial.is_taken:
