@@ -113,12 +113,18 @@ class ApiClient:
                     url,
                     content=content if body is None else json.dumps(body).encode(),
                     headers={**usual, **(headers or {})},
+                    follow_redirects=method == "GET",  # a redirect turns a change into a read
                 )
         except http_clients.REQUEST_ERRORS as error:
             reason = http_clients.describe_request_error(error)
             raise ServerError(
                 f"{self._server} cannot be reached ({reason}); is the server running?"
             ) from None
+        if answer.is_redirect:
+            raise ServerError(
+                f"{self._server} redirects to another address: give that one as the server",
+                answer.status_code,
+            )
         text = answer.content
         if not answer.is_success:
             status = f"the server answered {answer.status_code} {answer.reason_phrase}"

@@ -55,7 +55,8 @@ def open_blocking_client(
     Args:
         timeout_s: the longest wait for a connection, and for further bytes.
         verify: the authorities to trust; True for those of the system.
-        proxy: empty for none; None for that of `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`.
+        proxy: empty for none; None for that of `HTTP_PROXY` or `HTTPS_PROXY`. The hosts in
+            `NO_PROXY` are always reached without one.
     """
     silence_request_log()
     return httpx2.Client(
@@ -95,7 +96,7 @@ class _ProxyChoice(httpx2.BaseTransport):
 
     @override
     def handle_request(self, request: httpx2.Request) -> httpx2.Response:
-        proxy = _proxy_of_environment(request.url) if self._proxy is None else self._proxy
+        proxy = self._choose_proxy(request.url)
         if proxy not in self._transports:
             url = proxy if "://" in proxy else f"http://{proxy}"
             if not url.startswith(("http://", "https://")):
@@ -110,6 +111,7 @@ class _ProxyChoice(httpx2.BaseTransport):
         for transport in self._transports.values():
             transport.close()
 
-
-def _proxy_of_environment(url: httpx2.URL) -> str:
-    return "" if proxy_bypass(url.netloc.decode()) else getproxies().get(url.scheme, "")
+    def _choose_proxy(self, url: httpx2.URL) -> str:
+        if proxy_bypass(url.netloc.decode()):
+            return ""
+        return getproxies().get(url.scheme, "") if self._proxy is None else self._proxy

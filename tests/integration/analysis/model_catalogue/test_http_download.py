@@ -162,6 +162,12 @@ def test_proxy_of_the_environment_is_used(server, target, monkeypatch):
     assert [each.path for each in server.requests] == [f"{CLOSED_PORT}/file"]
 
 
+def test_no_proxy_also_holds_for_the_proxy_of_the_options(server, target, monkeypatch):
+    monkeypatch.setenv("no_proxy", "127.0.0.1")
+    download_file(server.remote(), target, ignore, DownloadOptions(proxy=CLOSED_PORT))
+    assert target.read_bytes() == CONTENT
+
+
 def test_address_without_a_scheme_is_named_as_the_cause(server, target):
     with pytest.raises(SetupError, match="https://"):
         download_file(replace(server.remote(), url="127.0.0.1/file"), target, ignore)
