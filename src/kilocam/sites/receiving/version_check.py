@@ -24,7 +24,7 @@ from kilocam.sites.regions.imported_times import EXTENTS_CALL
 from kilocam.sites.uplink_messages import SiteReport
 
 TRIAL_REPORTS = 6
-"""Half a minute. A site sends its state boxes within seconds of its first accepted report."""
+"""Half a minute. A site sends its state boxes within seconds of the first report of a run."""
 _SHOWN_S = 30.0
 """Health shows a refusal for this time. A refused site reports again every few seconds."""
 _UNKNOWN_CALL = 501
@@ -40,7 +40,8 @@ class SiteTooOld(Problem):
             426,
             "too-old",
             f"site {site!r} runs a Kilocam before {OLDEST_PEER_VERSION}, which is too old for its "
-            f"central server: upgrade the site to {__version__}",
+            f"central server: upgrade the site to {__version__}, or restart it if it runs "
+            f"{OLDEST_PEER_VERSION}",
         )
 
 
