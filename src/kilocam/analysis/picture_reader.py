@@ -191,8 +191,6 @@ def _cheap_frame(frames: list[EncodedPicture]) -> EncodedPicture | None:
     """Choose the smallest frame that is large enough to hold a new picture.
 
     The first frame is avoided, because it also refines its key frame, which looks like motion.
-
-    The first frame is avoided: it also refines the key frame, which looks like motion.
     """
     frames = frames[1:] or frames
     least = _MIN_RESIDUAL_SHARE * max((len(sample.data) for sample, _ in frames), default=0)

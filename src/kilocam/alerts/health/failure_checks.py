@@ -47,7 +47,11 @@ class FailureChecks:
 
 
 def _finding(report: FailureReport, machine: str, tenant: str) -> HealthFinding:
-    """The finding for a failure. Its detail may name servers, so only the owner may see that."""
+    """The finding for a failure.
+
+    Operators see the detail of a camera's failure. Other details may name servers, so only the
+    administrators of the installation see them.
+    """
     if report.camera:
         return HealthFinding(
             kind=report.kind,

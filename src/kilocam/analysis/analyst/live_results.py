@@ -1,4 +1,4 @@
-"""Stores the results of live analysis: objects, and faults such as a covered or blurred view."""
+"""Stores the objects that live analysis has found."""
 
 from collections.abc import Callable, Sequence
 from typing import override

@@ -77,8 +77,6 @@ def _sharpness(part: Pixels) -> float:
 
     The more blurred direction counts. An edge that is spread over more pixels has smaller steps,
     whatever the object's size.
-
-    An edge that is spread over more pixels has smaller steps, whatever the object's size.
     """
     green = part[:, :, 1]
     if min(green.shape) < 3:

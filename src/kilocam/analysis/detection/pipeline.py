@@ -332,7 +332,6 @@ class _Analysis:
         self._task = task
         self._model: str = getattr(detector, "reference", "")  # `make_detector` sets it
         continued = _continued(task)
-        """The findings so far of the partly analysed window that this task continues; else None."""
         self.continued = continued[0] if continued else None
         """The results of the first analysis of the window that is continued."""
         progress = continued[1] if continued else None

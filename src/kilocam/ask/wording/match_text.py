@@ -15,7 +15,6 @@ from kilocam.ask.wording.event_text import (
     searched_words,
 )
 from kilocam.core.languages import NounPhrase, capitalise, translatable, translate, translate_noun
-from kilocam.core.languages.formats import quote as quote  # noqa: PLC0414
 
 MAX_SHARES = 12
 

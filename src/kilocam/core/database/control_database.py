@@ -60,7 +60,7 @@ class TenantRows:
 
 
 class ControlDatabase(DatabaseLogin):
-    """Access to all tenants for migrations, camera assignments, the outbox and rebuilding."""
+    """Access to all tenants for migrations, camera assignments and the outbox."""
 
     def __init__(
         self,

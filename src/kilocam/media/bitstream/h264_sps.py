@@ -32,7 +32,6 @@ class H264Vui:
 
     sar: tuple[int, int] | None = None
     """Width and height of a sample; None if unspecified, which means square."""
-    full_range: bool = False
     timing: tuple[int, int] | None = None
     """num_units_in_tick and time_scale; a frame lasts 2 x units / scale seconds."""
     fixed_frame_rate: bool = False
@@ -235,13 +234,14 @@ def read_vui_head(bits: BitReader) -> H264Vui:
     sar = _aspect(bits) if bits.flag() else None
     if bits.flag():  # overscan_info_present_flag
         bits.u(1)
-    full_range = _video_signal(bits) if bits.flag() else False
+    if bits.flag():  # video_signal_type_present_flag
+        _skip_video_signal(bits)
     if bits.flag():  # chroma_loc_info_present_flag
         bits.skip_codes(2)
     timing, fixed = None, False
     if bits.flag():
         timing, fixed = (bits.u(32), bits.u(32)), bits.flag()
-    return H264Vui(sar=sar, full_range=full_range, timing=timing, fixed_frame_rate=fixed)
+    return H264Vui(sar=sar, timing=timing, fixed_frame_rate=fixed)
 
 
 def _aspect(bits: BitReader) -> tuple[int, int] | None:
@@ -252,12 +252,10 @@ def _aspect(bits: BitReader) -> tuple[int, int] | None:
     return sar if all(sar) else None
 
 
-def _video_signal(bits: BitReader) -> bool:
-    bits.u(3)  # video_format
-    full_range = bits.flag()
+def _skip_video_signal(bits: BitReader) -> None:
+    bits.u(4)  # video_format, video_full_range_flag
     if bits.flag():
         bits.u(24)  # colour primaries, transfer characteristics, matrix coefficients
-    return full_range
 
 
 def skip_hrd_parameters(bits: BitReader) -> None:

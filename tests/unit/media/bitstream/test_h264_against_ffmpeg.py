@@ -82,7 +82,6 @@ def test_sps_fields_match_ffmpeg(stream: list[Packet], trace: Trace) -> None:
     assert sps.frame_mbs_only == traced["frame_mbs_only_flag"]
     assert sps.vui.timing == (traced["num_units_in_tick"], traced["time_scale"])
     assert sps.vui.fixed_frame_rate == traced["fixed_frame_rate_flag"]
-    assert sps.vui.full_range == traced.get("video_full_range_flag", 0)
     assert sps.vui.max_reorder == traced["max_num_reorder_frames"]
     assert sps.vui.max_buffering == traced["max_dec_frame_buffering"]
 

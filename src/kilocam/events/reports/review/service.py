@@ -208,8 +208,6 @@ class ReviewService:
 
         They are searched since each camera was added, and in imported footage. The share is 1,
         except for a site's camera: only hourly counts of its windows are stored here.
-
-        Each has its missing share: 1, or that of a site's hour, of which only counts are here.
         """
         cameras = sorted(selection.cameras & added_us.keys())
         span = selection.tenant, selection.from_us, selection.to_us

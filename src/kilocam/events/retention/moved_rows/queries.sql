@@ -78,11 +78,6 @@ order by moved.at on conflict do nothing;
   insert into seen_mark
   select moved.* from gone, move, jsonb_populate_record(was, jsonb_build_object({{new_event}},
     'start', (was).start + by, 'ends', (was).ends + by)) moved
-), reviewed as (
-  delete from reviewed_event where tenant = $1 and event = any($5::text[]) returning *
-), reviews as (
-  insert into reviewed_event (tenant, owner, event, at)
-  select tenant, owner, $7::jsonb ->> event, at from reviewed on conflict do nothing
 )
 insert into erased_event (tenant, event)
 select tenant, ($7::jsonb ->> event::text)::uuid from erased_event where {{of_events}}

@@ -47,12 +47,6 @@ _TS_PACKET_BYTES = (188, 192, 204)
 _HXVS_HEADER_BYTES, _HXVS_LAST_BLOCKS = 16, 1000
 
 
-# The times of frames in Dahua's DAV files. Each frame has a date in whole seconds, and a counter of
-# milliseconds with 16 bits. FFmpeg returns to the date at each new second, for each track alone.
-# That makes the first second jump, and moves sound against pictures. So the counter is followed
-# here, as long as it agrees with the date.
-
-
 class FileDemuxer:
     """The packets of a file's video and sound."""
 
