@@ -359,18 +359,19 @@ async def test_shift_moves_all_that_belongs_to_the_footage(api, film):
     assert not await api.audit("erase")
 
 
-async def test_shift_waits_for_a_machine_that_can_name_the_originals(api, film, monkeypatch):
-    at_us, try_shift, faults = parse_time(START), ImportClient.try_shift, [{"before_us": 0}]
+async def test_shift_needs_a_machine_that_can_name_the_originals(api, film, monkeypatch):
+    at_us, try_shift = parse_time(START), ImportClient.try_shift
 
-    async def fail_once(*arguments):
-        return (await try_shift(*arguments)).model_copy(update=faults.pop() if faults else {})
+    async def without_age(*arguments):
+        return (await try_shift(*arguments)).model_copy(update={"before_us": 0})
 
-    monkeypatch.setattr(ImportClient, "try_shift", fail_once)
+    monkeypatch.setattr(ImportClient, "try_shift", without_age)
     async with analyst(api):
         ok(await order(api, film))
         before = stored(api, "film", at_us)
-        ok(await shift(api, "film", by_s=3600))
-    assert (stored(api, "film", at_us + 3600 * S), stored(api, "film", at_us)) == (before, [])
+        refusal = await shift(api, "film", by_s=3600)
+    assert (refusal.status_code, "upgraded" in refusal.text) == (503, True)
+    assert (stored(api, "film", at_us), stored(api, "film", at_us + 3600 * S)) == (before, [])
 
 
 async def test_shift_keeps_other_footage(api, film, erasures):
