@@ -64,6 +64,8 @@ class CameraQueueState:
     newest: PendingWindow | None = None
     """The newest window, while it waits in the live queue."""
     last_offered: PendingWindow | None = None
+    gop_length_us: int = 0
+    """The time between the last two key frames that began a GOP of a live window; 0 if unknown."""
     previous_busy: bool = False
     """The window before `last_offered` was busy."""
     open_window: PendingWindow | None = None

@@ -7,7 +7,8 @@ times of a quiet camera shift with the reliability of its packets (`PacketReliab
 
 The packets of a large picture often miss a distant person, whom only the regular check finds. Such
 a camera is checked just when a window arrives: an older window would give its event up to 2 s
-later.
+later. It also waits for the next window if only that has a key frame, as all pictures since the
+last one would have to be decoded.
 """
 
 import heapq
@@ -29,7 +30,7 @@ MAX_QUIET_WAIT_US = 9_000_000
 it."""
 FRESH_US = 400_000
 """A window counts as fresh for this long after its arrival."""
-_NEXT_WINDOW_US = 3_000_000
+NEXT_WINDOW_US = 3_000_000
 """A camera that waits for a fresh window makes do with its old one this long after that arrived."""
 _MAX_FRESH_WAIT_US = 20_000_000
 """A quiet camera that has had no analysis for this long stops waiting for a fresh window."""
@@ -111,8 +112,9 @@ class LiveQueue:
         offered_us = camera.newest.offered_us
         if camera.newest.is_due or (camera.awaits_fresh and camera.of_sub_stream):
             return False  # its check is cheap, and a longer interval would miss people
-        latest_us = min(offered_us + _NEXT_WINDOW_US, camera.quiet_since_us + _MAX_FRESH_WAIT_US)
-        if not offered_us + FRESH_US < now_us < latest_us:
+        latest_us = min(offered_us + NEXT_WINDOW_US, camera.quiet_since_us + _MAX_FRESH_WAIT_US)
+        is_dear = camera.newest.precedes_key_frame and not camera.of_sub_stream
+        if now_us >= latest_us or (now_us <= offered_us + FRESH_US and not is_dear):
             return False
         if now_us - camera.due_since_us < LOW_QUIET_DELAY_US:
             camera.due_since_us = latest_us  # this wait is no sign of load

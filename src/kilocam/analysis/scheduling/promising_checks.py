@@ -54,6 +54,8 @@ _FRESH_US = 1_000_000
 _DETECTION_US = 20_000
 """Rough CPU time of the detector for one picture. It also stands in for the cost of a camera's
 check until that is measured."""
+_FOOTAGE_PER_CHECK_US = 250_000
+"""Decoding all pictures of this much footage costs about as much as the check of a key frame."""
 _OFFLINE_US = 10_000_000
 """A camera without a new window for this long is offline; its last objects do not count as
 moving."""
@@ -169,8 +171,17 @@ class PromisingChecks:
             if self.follows(camera) or (self._favours_visits and is_cheap_visit):
                 return math.inf
             return MOTION_ODDS * waited_us / (camera.check_cost_us + _DETECTION_US)
-        odds = _packet_odds(camera) * (self._recent_odds if _is_recent(camera, now_us) else 1)
-        return odds * waited_us / (camera.check_cost_us or _DETECTION_US)
+        odds, cost_us = _packet_odds(camera), camera.check_cost_us or _DETECTION_US
+        if odds < STRONG_ACTIVITY_ODDS:  # else a visitor may be gone at the next key frame
+            cost_us *= _lead_factor(camera)
+        odds *= self._recent_odds if _is_recent(camera, now_us) else 1
+        return odds * waited_us / cost_us
+
+
+def _lead_factor(camera: CameraQueueState) -> float:
+    """How many times dearer the check of a camera's newest window is than that of a key frame."""
+    assert camera.newest is not None
+    return 1 if _is_cheap(camera) else 1 + camera.newest.lead_us / _FOOTAGE_PER_CHECK_US
 
 
 def _is_cheap(camera: CameraQueueState) -> bool:
@@ -185,7 +196,7 @@ def _is_recent(camera: CameraQueueState, now_us: int) -> bool:
     return bool(camera.object_us) and now_us - camera.object_us < RECENT_US
 
 
-def _packet_odds(camera: CameraQueueState) -> int:
+def _packet_odds(camera: CameraQueueState) -> float:
     """The factor by which the packets of the camera's newest window make a visit likelier.
 
     A camera without a baseline is compared with its first windows, because learning one takes

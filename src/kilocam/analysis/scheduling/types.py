@@ -74,6 +74,13 @@ class PendingWindow:
     doubts_previous: bool = False
     """The previous window's packets were unusual, so the rest of that window is analysed, too. Only
     used at the step `FULL`."""
+    precedes_key_frame: bool = False
+    """The window has no key frame, but by the length of the last GOP the next window has one."""
+
+    @property
+    def lead_us(self) -> int:
+        """The footage that must be decoded before its first picture; 0 if that is a key frame."""
+        return self.start_us - self.gop_us
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)

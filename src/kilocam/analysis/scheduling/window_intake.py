@@ -5,6 +5,7 @@ from dataclasses import replace
 from kilocam.analysis.scheduling.activity_threshold import MAX_LEVEL
 from kilocam.analysis.scheduling.camera_queues import CLOCK_STEP_US, CameraQueues
 from kilocam.analysis.scheduling.camera_state import CameraQueueState
+from kilocam.analysis.scheduling.live_queue import NEXT_WINDOW_US
 from kilocam.analysis.scheduling.types import LIVE_AGE_US, WINDOW_US, PendingWindow
 from kilocam.analysis.scheduling.unchecked_windows import UNCHECKED_AFTER_US
 from kilocam.cameras.types.analysis_effort import Effort
@@ -103,6 +104,10 @@ class WindowIntake:
         if last is not None:
             last.end_us = min(last.end_us, pending.start_us)
             pending.usual_length_us = last.end_us - last.start_us
+            camera.gop_length_us = pending.gop_us - last.gop_us or camera.gop_length_us
+        pending.precedes_key_frame = (
+            pending.lead_us > 0 and 0 < camera.gop_length_us - pending.lead_us < NEXT_WINDOW_US
+        )
         camera.previous_busy = last is not None and last.busy and not last.left_to_camera
         camera.newest = camera.last_offered = pending
         pending.offered_us = now_us

@@ -1,6 +1,7 @@
 """One worker among more large cameras than it can check in time."""
 
 from collections import defaultdict
+from dataclasses import replace
 from itertools import pairwise
 
 import pytest
@@ -28,6 +29,7 @@ def play(
     cheap=(),
     is_large=True,
     pixel_count=1280 * 720,
+    gop_s=2,
     **options,
 ):
     """The live analyses of each camera from second 80 to 120."""
@@ -36,7 +38,9 @@ def play(
     for step in range(round(120 / STEP_S)):
         now_s, number = step * STEP_S, step % CAMERAS
         now_us, complexity = T0 + round(now_s * S), 900.0 if is_busy(number, now_s) else 100.0
-        scheduler.offer(_ref(str(number), now_s, complexity), StreamPosition(1, step), now_us)
+        lead_us = (step // CAMERAS + number) * 2 % gop_s * S
+        ref = replace(_ref(str(number), now_s, complexity), gop_us=now_us - lead_us)
+        scheduler.offer(ref, StreamPosition(1, step), now_us)
         if step % 100 == 0:
             scheduler.record_load(1.0, now_us)
         if now_s >= free_s and (job := scheduler.take(now_us)):
@@ -87,6 +91,27 @@ def test_full_hd_is_followed_only_if_the_others_can_afford_it(visited, since_s, 
     )
     later = [job for job in jobs[7] if T0 + 95 * S < job.taken_us < T0 + 110 * S]
     assert {job.effort is Effort.MEDIUM for job in later} == {is_followed}
+
+
+@pytest.mark.parametrize("cheap", [(), range(CAMERAS)], ids=["overload", "early checks"])
+def test_quiet_large_camera_is_checked_at_its_key_frames(cheap):
+    jobs = play(gop_s=4, pixel_count=1920 * 1080, cheap=cheap)
+    leads = [job.pending.lead_us > 0 for each in jobs.values() for job in each]
+    assert sum(leads) < len(leads) / 20
+
+
+@pytest.mark.parametrize("since_s", [92, 96, 100])
+def test_strong_activity_between_key_frames_does_not_wait_for_the_next(since_s):
+    def is_busy(camera, at_s):
+        return camera == 7 and since_s < at_s < since_s + 2
+
+    jobs = play(gop_s=4, pixel_count=1920 * 1080, is_busy=is_busy)
+    assert [job.pending.lead_us for job in jobs[7] if job.pending.stands_out] == [2 * S]
+
+
+def test_camera_with_rare_key_frames_keeps_its_turns():
+    jobs = play(gop_s=30, pixel_count=1920 * 1080, cheap=range(CAMERAS))
+    assert max(map(longest_wait_s, jobs.values())) <= 10
 
 
 def test_new_cameras_go_by_their_packets_before_their_thresholds_are_learnt():
