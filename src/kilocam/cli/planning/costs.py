@@ -47,7 +47,7 @@ SMALL_DETECTION_S, LARGE_DETECTION_S = 0.011, 0.035
 second at 640x360 (`kilocam bench analyse`), and 19 at 1920x1080 (`bench.analysis_cost`)."""
 
 # Measured by `python -m bench.curve`.
-CAPACITY, CAPACITY_MBITS = 188, 1.5
+CAPACITY, CAPACITY_MBITS = 98, 1.5
 """Mostly quiet cameras of H.264 and 1920x1080 among which `MEASURED_CORES` still find visits."""
 
 # Measured with running cameras on a full machine: `python -m bench.capacity` has the small ones and

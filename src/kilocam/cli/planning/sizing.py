@@ -209,7 +209,7 @@ def _equal_need(
     cores += analysis * (load.workers + load.scheduling)
     sent = 8 * demand.read_bytes_per_s + load.copied_bits_per_s
     return load, _Need(
-        cores=cores / LOAD,
+        cores=max(cores / LOAD, _cores_for_visits(demand) / working),
         scheduling=analysis * load.scheduling,
         recorders=enough(load.recorders, working),
         cameras=demand.cameras / working,
@@ -218,6 +218,12 @@ def _equal_need(
         bits_per_s=(max(8 * demand.written_bytes_per_s, sent) + between) / working,
         disks=enough(disks, count),
     )
+
+
+def _cores_for_visits(demand: Demand) -> float:
+    """The least cores for large cameras, by the measured capacity; it includes their visitors."""
+    is_large = math.prod(demand.picture_size) >= costs.LARGE_PIXELS
+    return is_large * costs.MEASURED_CORES * min(1.0, demand.cameras / costs.CAPACITY)
 
 
 def _largest_share(machines: int, hardware: Hardware) -> float:
