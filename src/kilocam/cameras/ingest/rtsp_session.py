@@ -353,7 +353,7 @@ class RtspSession:
         self._stamper.release(buffered or [], now_us)
 
     def _plan_tasks(self, round_us: int) -> None:
-        """With a short session timeout, keep-alives are due between two rounds of tasks."""
+        """Run the periodic tasks next at the time `round_us`, or earlier if a keep-alive is due."""
         self._next_round_us = round_us
         self._next_tasks_us = min(round_us, self._handshake.keep_alive_due_us or round_us)
 

@@ -22,7 +22,7 @@ class PublishedProblems(Document):
     id: str = "problems"
     at_us: int = 0
     is_complete: bool = False
-    """Whether every part was checked."""
+    """Whether all checks of Health could run. If not, a problem may be missing from the list."""
     count: int = 0
     problems: tuple[dict[str, str], ...] = ()
 

@@ -20,8 +20,8 @@ _MAX_REGIONS = 32
 class EarlierScan:
     """The result of an earlier scan for unseen incidents, which spares the next scan most reading.
 
-    `unseen` has what it found. All other events from `from_us` on were marked as seen at the
-    transaction `as_of`.
+    `unseen` has the times of the incidents that it found. All other events from `from_us` on had
+    been marked as seen before the database transaction with the number `as_of`.
     """
 
     as_of: int
