@@ -7,7 +7,7 @@ something moves there are no such frames. An arithmetic mean would show only the
 """
 
 from dataclasses import dataclass
-from math import log2
+from math import exp2, log2
 from typing import NamedTuple, Protocol
 
 UNDECIDED, OTHER, KEY, BEGIN = range(4)
@@ -107,14 +107,14 @@ class ActivityMeter:
         self.pending = False
         bits = log2(size) + self._qp / 6
         if self._frames == 1:
-            self._onset = 2.0**bits
+            self._onset = exp2(bits)
         self._bits += bits
         self.sampled += 1
 
     def take(self) -> PieceComplexity:
         """Return the activity of the frames sampled since the last call; there must be some."""
         sampled = self.sampled
-        values = (sampled * 2.0 ** (self._bits / sampled), sampled, self._onset)
+        values = (sampled * exp2(self._bits / sampled), sampled, self._onset)
         self.sampled, self._bits, self._onset = 0, 0.0, 0.0
         return tuple.__new__(PieceComplexity, values)
 
