@@ -222,8 +222,9 @@ def _equal_need(
 
 def _cores_for_visits(demand: Demand) -> float:
     """The least cores for large cameras, by the measured capacity; it includes their visitors."""
-    is_large = math.prod(demand.picture_size) >= costs.LARGE_PIXELS
-    return is_large * costs.MEASURED_CORES * min(1.0, demand.cameras / costs.CAPACITY)
+    if not demand.has_large_pictures:
+        return 0.0
+    return costs.MEASURED_CORES * min(1.0, demand.cameras / costs.CAPACITY)
 
 
 def _largest_share(machines: int, hardware: Hardware) -> float:

@@ -39,9 +39,14 @@ class Demand:
         return self.size or usual[-1]
 
     @property
+    def has_large_pictures(self) -> bool:
+        """Whether the main streams have at least `costs.LARGE_PIXELS`."""
+        return math.prod(self.picture_size) >= costs.LARGE_PIXELS
+
+    @property
     def has_large_analysis(self) -> bool:
         """Whether large pictures are analysed, so that predicted frames check quiet cameras."""
-        return not self.sub_stream and math.prod(self.picture_size) >= costs.LARGE_PIXELS
+        return not self.sub_stream and self.has_large_pictures
 
     @property
     def sub_bits_per_s(self) -> float:
